@@ -37,6 +37,7 @@
 #define FIGURE_CAN_COMPACT "can_compact"
 #define FIGURE_TOMBSTONE_COUNT "store.tombstone_count"
 #define FIGURE_POOL_TOMBSTONES "store.pool_tombstones"
+#define FIGURE_POOL_USAGE "store.pool_usage"
 #define FIGURE_HISTORY_MAX "history_max"
 #define FIGURE_FENCE "fence.state"
 #define FIGURE_FENCE_WHY "fence.why"

@@ -2,7 +2,16 @@
 
 #include "core/quorum.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+/*
+ * Release 0.2.0 rejects a map with a new field. So this setting is the prefix of the map's own pool, which that release
+ * keeps and never uses.
+ */
+#define REBUILD_SETTING "rebuild_after_s="
 
 bool map_pool_is_chosen(const struct map_pool *pool, const char *name)
 {
@@ -51,4 +60,21 @@ const char *map_pool_fatal_rack(const struct map *map, const struct map_pool *po
                 return map->hosts[*member].rack;
         }
     return NULL;
+}
+
+uint32_t map_rebuild_after_s(const struct map *map)
+{
+    const struct map_pool *own = map_pool_of_shard(map, MAP_SHARD);
+    if (!own || strncmp(own->pool.prefix, REBUILD_SETTING, strlen(REBUILD_SETTING)) != 0)
+        return 0;
+    const unsigned long long after_s = strtoull(own->pool.prefix + strlen(REBUILD_SETTING), NULL, 10);
+    return after_s <= UINT32_MAX ? (uint32_t)after_s : 0;
+}
+
+void map_set_rebuild_after(struct map *map, uint32_t after_s)
+{
+    struct pool *own = &map->pools[map_pool_of_shard(map, MAP_SHARD) - map->pools].pool;
+    memset(own->prefix, 0, sizeof own->prefix);
+    if (after_s > 0)
+        snprintf(own->prefix, sizeof own->prefix, REBUILD_SETTING "%" PRIu32, after_s);
 }

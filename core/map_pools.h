@@ -17,4 +17,9 @@ unsigned map_count_in_rack(const struct map *map, const uint8_t *members, unsign
 /** A rack with several members of some shard, more than the pool's code tolerates; NULL: there is none. */
 const char *map_pool_fatal_rack(const struct map *map, const struct map_pool *pool);
 
+/** How long a host may be down before its slots move to the others by themselves; 0: they never do. */
+uint32_t map_rebuild_after_s(const struct map *map);
+/** For a founded map that is not sealed. */
+void map_set_rebuild_after(struct map *map, uint32_t after_s);
+
 #endif

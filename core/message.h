@@ -148,14 +148,17 @@ struct claim {
 
 /* A hold ends this long after its last request, or after the first claim that it has denied, at the latest. */
 enum { HOLD_MS_MAX = 2000 };
+/* A pause ends this long after its first request at the latest. */
+enum { PAUSE_MS_MAX = 500 };
 
 /** See docs/internals/protocol.md, "Holds". Hosts before 0.3.0 skip it. */
 struct key_hold {
-    uint64_t id;      /* of the sender's call; 0: it uses no holds */
-    uint32_t age_ms;  /* GET_DATA: of that call */
-    uint32_t time_ms; /* GET_DATA: hold the key this long; 0: release it */
-    bool has_others;  /* GET_DATA: the call may have holds on other keys, or at other members */
-    bool passes;      /* CLAIM: another call's hold does not deny it */
+    uint64_t id;          /* of the sender's call; 0: it uses no holds */
+    uint32_t age_ms;      /* GET_DATA: of that call */
+    uint32_t time_ms;     /* GET_DATA: hold the key this long; WATCH: pause all its keys. 0: release them */
+    bool has_others;      /* GET_DATA: the call may have holds on other keys, or at other members */
+    bool passes;          /* CLAIM: another call's hold does not deny it, */
+    bool waits_for_pause; /* but an export's pause does */
 };
 
 struct confirm {
@@ -300,6 +303,11 @@ struct watch_request {
     bool is_exact;       /* only the key that equals the prefix */
     struct slice cursor; /* of this host's last reply, and opaque; empty: begin */
     bool is_prompt;      /* do not hold it */
+    /*
+     * For a consistent export: hints show each entry's version, so also locks. And the reply covers every commit that
+     * a reader may have seen before the request came. Hosts before 0.3.0 skip it.
+     */
+    bool shows_versions;
 };
 
 struct request {
@@ -313,7 +321,7 @@ struct request {
         descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
     uint32_t due_ms;       /* CLAIM, PUT_DATA: the time until its deadline, at least 1; 0: it has none, or is past it */
-    struct key_hold hold;  /* GET_DATA, CLAIM */
+    struct key_hold hold;  /* GET_DATA, CLAIM; WATCH with `shows_versions` */
     /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. Hosts before 0.2.0 skip both. */
     bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
     uint64_t map_serial; /* of the sender's map; 0: it has none */
@@ -460,6 +468,7 @@ struct watch_reply {
     bool is_restarted;   /* the request's cursor was empty, unknown or overrun: the host lists everything again */
     bool has_more;       /* the host has not reported everything yet */
     bool is_crowded;     /* the host holds too many requests: ask again in a second */
+    bool shows_versions; /* as the request asks; false from releases before 0.3.0 */
 };
 
 struct reply {

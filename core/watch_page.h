@@ -31,7 +31,7 @@ struct watch_hint {
     uint32_t config_index;   /* the same */
     /* KEY */
     struct slice key;
-    struct tag tag; /* as applications see it; zero: the host's record is corrupt */
+    struct tag tag; /* as applications see it, unless the request asks for versions; zero: the record is corrupt */
     bool is_tombstone;
     bool is_confirmed; /* the entry is known to be complete; only listings know that */
     /* LINK: the pending successor of `config`, or the latest finalized configuration of the shard. */

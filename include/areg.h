@@ -404,7 +404,8 @@ struct areg_scan_options {
     uint32_t timeout_ms; /* for each page of keys, and each value */
     bool wants_values;
     bool wants_unreadable; /* `each` also gets entries with an `error`; otherwise that error ends the scan */
-    uint8_t reserved[6];   /* must be 0 */
+    bool wants_sizes;      /* without values: `data` is empty, but `data_bytes` is the stored size; since 0.3.0 */
+    uint8_t reserved[5];   /* must be 0 */
 };
 
 /**
@@ -1176,6 +1177,7 @@ enum areg_call_kind {
 #define AREG_CALL_PREFIX 8u     /* a watch covers all keys that begin with `key` */
 #define AREG_CALL_FAIL_FAST 16u /* an outage ends `wait_ms`: AREG_EUNAVAIL as soon as a read has timed out */
 #define AREG_CALL_FORCE 32u     /* a delete does not wait for a transaction, and so may leave half of it */
+#define AREG_CALL_SIZES 64u     /* AREG_CALL_SCAN_KEYS shows sizes, like `wants_sizes` of areg_scan() */
 
 #define AREG_CALL_BATCH_MAX 1024u /* keys, records or events; the last two also end a batch after 1 MiB */
 
@@ -1341,6 +1343,12 @@ struct areg_backup_report {
     uint8_t prefix[AREG_KEY_BYTES_MAX]; /* of the export */
     char pool[40];                      /* the name of its only pool; "": it is an export of all pools */
     char named_pools[2176];             /* import: the file's pools that are reached by name, separated by spaces */
+    /* Since 0.3.0. */
+    uint64_t flags;               /* AREG_EXPORT_CONSISTENT, AREG_EXPORT_HAS_SETUP: what the file is */
+    uint64_t missing_shard_count; /* shards that the file lacks, because they had no quorum */
+    uint64_t staged_count;        /* consistent export: registers that it has read, before it writes the file */
+    uint64_t instant_count;       /* the same: pools that are as of one instant. Those of the cluster file are one */
+    uint64_t pause_ms;            /* the same: the longest time for which it has delayed writers */
 };
 
 /** Problems do not stop a call. Later releases may add kinds. */
@@ -1351,7 +1359,8 @@ enum areg_problem_kind {
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of another kind of pool is now in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
     AREG_PROBLEM_POOL = 6,       /* export: a pool is forbidden; import: a pool is missing, or needs a compaction */
-    AREG_PROBLEM_DOUBT = 7,      /* export: this log has no head, or cannot be checked without its value keys */
+    AREG_PROBLEM_DOUBT = 7,      /* export: a log has no head, or cannot be checked; the set-up may be outdated */
+    AREG_PROBLEM_SHARD = 8,      /* the file lacks the keys of a shard, or of several */
 };
 
 struct areg_problem {
@@ -1367,6 +1376,10 @@ typedef bool areg_progress_fn(const struct areg_backup_report *report, void *arg
 /** `problem` is lent until the callback returns. */
 typedef void areg_problem_fn(const struct areg_problem *problem, void *arg);
 
+#define AREG_EXPORT_CONSISTENT 1u /* each transactional pool is as of one instant; writers may wait for 0.5 s */
+#define AREG_EXPORT_PARTIAL 2u    /* go on past shards without a quorum */
+#define AREG_EXPORT_HAS_SETUP 4u  /* only in a report: the file has the pools and the allow-list */
+
 /** Options of an export; NULL or zeroed for the defaults. All pointers are borrowed, and may be NULL. */
 struct areg_export_options {
     size_t struct_bytes;
@@ -1379,6 +1392,7 @@ struct areg_export_options {
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
+    uint64_t flags; /* since 0.3.0 */
 };
 
 /**
@@ -1388,9 +1402,10 @@ struct areg_export_options {
  *          call continues. A pipe or a device is written to directly. NULL: options->fd.
  * @report  Set in any case; or NULL.
  *
- * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, and for the holes of broken logs,
- *          queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such pool.
- *          AREG_EBUSY: another export is writing `path`. The errors of areg_list().
+ * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, missing shards, and the holes of
+ * broken logs, queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such pool.
+ *          AREG_EBUSY: another export is writing `path`. AREG_ESTALE: a consistent export has found no instant,
+ *          because keys kept changing. The errors of areg_list().
  */
 AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
                                      const struct areg_export_options *options,
@@ -1399,7 +1414,19 @@ AREG_API enum areg_error areg_export(struct areg_client *client, const char *pat
 #define AREG_IMPORT_KEEP_EXISTING 1u /* write only registers that have no value, or a lost one */
 #define AREG_IMPORT_FORCE 2u         /* ignore earlier imports: allow any order, and begin at the file's beginning */
 
-/** Options of an import; NULL or zeroed for the defaults. */
+/** A register, log or object in an export. All pointers are lent until the callback returns. */
+struct areg_export_entry {
+    const char *pool; /* "": those of the cluster file */
+    const void *key;  /* or the name of the object */
+    size_t key_bytes;
+    const char *state;    /* "value", "deleted", "unchanged" (see the earlier export) or "lost" */
+    uint64_t value_bytes; /* as stored; of an object, its size; of a log, that of its head */
+    uint64_t ttl_ms;      /* 0: none */
+};
+
+typedef void areg_export_entry_fn(const struct areg_export_entry *entry, void *arg);
+
+/** Options of an import; NULL or zeroed for the defaults. All pointers are borrowed, and may be NULL. */
 struct areg_import_options {
     size_t struct_bytes;
     uint32_t timeout_ms; /* for each operation */
@@ -1408,6 +1435,16 @@ struct areg_import_options {
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
+    /* Since 0.3.0: take only a part of the file. A log or a queue counts as one key, and an object as its name. */
+    const void *prefix; /* only the keys that begin with it */
+    size_t prefix_bytes;
+    const struct areg_key *keys; /* only these; their tags are ignored */
+    size_t key_count;
+    const char *bucket; /* instead of both: this bucket of the S3 gateway, with its objects */
+    /* Write this in place of `prefix`, or of the bucket's name. For encrypted values, the handle needs value keys. */
+    const void *to;
+    size_t to_bytes;
+    areg_export_entry_fn *each; /* areg_import_check() calls it for each key of that part */
 };
 
 /**
@@ -1419,7 +1456,8 @@ struct areg_import_options {
  *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If
  *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_ECORRUPT (a log or object
  *          still has a hole), AREG_EINVAL (no pool, or a TTL in a pool without expiry) or AREG_EACCES. The errors of
- *          areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
+ *          areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE. AREG_ENOTFOUND: the file lacks the chosen prefix,
+ *          bucket or one of the keys.
  */
 AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
                                      const struct areg_import_options *options,

@@ -9,6 +9,7 @@
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
 #include "sim/subjects/backups.h"
+#include "sim/subjects/instants.h"
 #include "sim/subjects/listings.h"
 #include "sim/subjects/sessions.h"
 
@@ -302,6 +303,7 @@ static void run_without_faults(struct sim *sim)
         editors_settle(sim);
     sim_await_ends(sim, "started during the faults");
     transactions_await(sim);
+    instants_await(sim);
     objects_await(sim);
     if (sim->options.reconfigurer_count == 0)
         watching_await(sim, 0);
@@ -331,12 +333,14 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
         backups_run(options, report);
         return;
     }
-    struct sim *sim = sim_create(options, report);
+    const struct sim_options shaped = options->has_instants ? instants_shape(*options) : *options;
+    struct sim *sim = sim_create(&shaped, report);
     struct sim_sessions *sessions = sessions_create(sim);
     objects_begin(sim);
     sim->is_submitting = true;
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
         process_drain(sim, i);
+    instants_run_under_faults(sim);
     run_under_faults(sim);
     expiry_linger(sim);
     if (!options->has_disaster || (!sim->is_broken && recover(sim)))

@@ -130,6 +130,7 @@ struct sim_options {
     bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/subjects/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
+    bool has_instants;     /* consistent exports: beside transactions (sim/subjects/instants.h), or as the backups */
     bool has_backups;      /* exports and imports in place of all other operations (sim/subjects/backups.h) */
     enum sim_map_use map;
     enum sim_objects objects;
@@ -351,6 +352,7 @@ struct plant_info {
     bool needs_transactions;    /* it shows only in a run with transactions */
     bool needs_sessions;        /* it shows only to a session */
     bool needs_backups;         /* it shows only in an export or an import */
+    bool needs_instants;        /* it shows only in a consistent export */
     bool has_own_test;          /* the tests of its feature find it */
     enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };

@@ -29,9 +29,10 @@ set(unit_tests_NO_SANITIZER
     sim.reconfigurer sim.restores)
 # In the suite, the sanitizers see the code of these in sim.campaign and in the scenarios.
 set(unit_tests_LONG_WITH_SANITIZER
-    client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale reconfig.plan.placement server.dap.properties
+    client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale client.placement.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
-    sim.backups sim.ceilings sim.maps sim.run sim.sessions sim.study sim.transactions sim.turns)
+    sim.backups sim.ceilings sim.instants sim.maps sim.rebuild sim.run sim.sessions sim.study
+    sim.transactions sim.turns)
 
 function(unit_test_options test result)
     set(options)

@@ -1,5 +1,6 @@
 #include "client/backup/backup.h"
 
+#include "client/backup/snapshot.h"
 #include "client/call/object/stored.h"
 #include "client/engine/salvage.h"
 #include "core/check.h"
@@ -10,6 +11,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { TICK_MS = 100, PROBE_TIME_SHARE = 4 };
@@ -25,6 +27,7 @@ void key_copy_set(struct key_copy *copy, struct slice key)
 void backup_fini(struct backup *backup)
 {
     map_unref(backup->map);
+    shard_table_fini(&backup->missing);
 }
 
 /* ---------------------------------------------------------------- failures and problems */
@@ -100,7 +103,7 @@ void backup_count(struct backup *backup, const struct export_record *record)
 {
     struct areg_backup_report *report = &backup->report;
     report->value_count += record->kind == EXPORT_PUT;
-    report->value_bytes += record->value.bytes;
+    report->value_bytes += record->kind == EXPORT_HEADER ? 0 : record->value.bytes;
     report->unchanged_count += record->kind == EXPORT_SAME;
     /* Every export repeats the tombstones that trims have left, so they are no news. */
     const bool is_inside_log = (record->flags & EXPORT_IN_LOG) && memchr(record->key.at, 0, record->key.bytes);
@@ -147,6 +150,30 @@ const struct cluster *backup_cluster(struct backup *backup)
     return backup->cluster;
 }
 
+static bool give_up_shard(struct backup *backup, uint32_t shard)
+{
+    if (shard_table_find(&backup->missing, shard))
+        return true;
+    backup->missing.slot_bytes = 1;
+    if (!shard_table_take(&backup->missing, shard))
+        return backup_fail_memory(backup);
+    backup->report.missing_shard_count++;
+    const struct areg_problem problem = {.kind = AREG_PROBLEM_SHARD};
+    const struct pool *first = shard_is_genesis(shard) ? cluster_pool_of_shard(backup->cluster, shard) : NULL;
+    if (shard == MAP_SHARD)
+        backup_problem(backup, problem, "the map has no quorum, so the pools are those in a host's copy of it");
+    else
+        backup_problem(backup, problem, "shard %u of the pool %s has no quorum; the export lacks its keys", shard,
+                       first ? first->name : backup->pool.name);
+    return true;
+}
+
+static const struct map *take_copy_of_map(struct backup *backup)
+{
+    backup->map = port_await_map(backup->port, deadline_ns(backup));
+    return !backup->map || backup->map->serial == 0 || give_up_shard(backup, MAP_SHARD) ? backup->map : NULL;
+}
+
 const struct map *backup_map(struct backup *backup)
 {
     __attribute__((cleanup(access_clear))) struct access access = {0};
@@ -158,6 +185,8 @@ const struct map *backup_map(struct backup *backup)
         return NULL;
     if (access.error == AREG_ENOTFOUND)
         return backup->map = port_map(backup->port);
+    if (access.error == AREG_EUNAVAIL && backup->is_partial && take_copy_of_map(backup))
+        return backup->map;
     if (!access.error && access_join(backup, &access))
         access.error = map_decode(access.pieces[0], &backup->map);
     if (access.error)
@@ -250,7 +279,57 @@ bool backup_probe(struct backup *backup, struct slice key)
                                    .list.key_count_max = 1,
                                    .deadline_ns = now_ns + (deadline_ns(backup) - now_ns) / PROBE_TIME_SHARE};
     __attribute__((cleanup(access_clear))) struct access probe = {0};
-    return access_run(backup, &probe, list) && probe.error != AREG_EUNAVAIL;
+    return access_run(backup, &probe, list) &&
+           (probe.error != AREG_EUNAVAIL || (backup->is_partial && give_up_shard(backup, (uint32_t)shard)));
+}
+
+bool backup_misses_key(const struct backup *backup, struct slice key)
+{
+    return backup->missing.count > 0 && shard_table_find(&backup->missing, (uint32_t)backup_shard_of_key(backup, key));
+}
+
+struct shard_range backup_shards(const struct backup *backup)
+{
+    return backup->pool.shard_count > 0 ? (struct shard_range){backup->pool.shard_first, backup->pool.shard_count}
+                                        : (struct shard_range){0, backup->cluster->shard_count};
+}
+
+bool backup_needs_shard(const struct backup *backup, uint32_t shard, struct slice prefix)
+{
+    const struct cluster *cluster = backup->cluster;
+    return !shard_table_find(&backup->missing, shard) &&
+           (backup->pool.shard_count > 0 ||
+            cluster_pool_may_hold(cluster, cluster_pool_of_shard(cluster, shard), prefix));
+}
+
+static void free_probes(struct access **probes)
+{
+    for (unsigned i = 0; *probes && i < BACKUP_WINDOW_COUNT; i++)
+        access_clear(&(*probes)[i]);
+    free(*probes);
+}
+
+bool backup_probe_shards(struct backup *backup, struct slice prefix)
+{
+    __attribute__((cleanup(free_probes))) struct access *probes = calloc(BACKUP_WINDOW_COUNT, sizeof *probes);
+    if (!probes)
+        return backup_fail_memory(backup);
+    const struct shard_range shards = backup_shards(backup);
+    const uint32_t end = shards.first + shards.count;
+    for (uint32_t first = shards.first; first < end && !backup->error; first += BACKUP_WINDOW_COUNT) {
+        const uint32_t count = (uint32_t)u64_min(end - first, BACKUP_WINDOW_COUNT);
+        for (uint32_t i = 0; i < count; i++) {
+            const struct client_op list = {
+                .kind = CLIENT_LIST, .key = prefix, .shard = first + i, .list.key_count_max = 1};
+            access_clear(&probes[i]);
+            if (backup_needs_shard(backup, first + i, prefix))
+                access_begin(backup, &probes[i], list);
+        }
+        for (uint32_t i = 0; i < count && access_wait(backup, &probes[i]); i++)
+            if (probes[i].error == AREG_EUNAVAIL && backup->is_partial)
+                give_up_shard(backup, first + i);
+    }
+    return !backup->error;
 }
 
 /* ---------------------------------------------------------------- operations */
@@ -262,6 +341,8 @@ static void keep_outcome(struct client_done *done, void *arg)
     access->denial = done->denial;
     access->end_ns = port_now_ns(access->port);
     access->tag = done->tag;
+    access->version = done->version;
+    access->config_index = done->configuration;
     access->ttl_ms = done->ttl_left_ms;
     access->is_decided = done->is_decided;
     access->value_bytes = done->value_bytes;
@@ -286,11 +367,26 @@ void access_clear(struct access *access)
     access->detail[0] = '\0';
 }
 
+/* Whether an export has the outcome of this read without the cluster. */
+static bool answer_at_once(struct backup *backup, struct access *access, const struct client_op *op)
+{
+    if ((op->kind != CLIENT_GET && op->kind != CLIENT_STAT) || op->is_in_shard)
+        return false;
+    if (!backup_misses_key(backup, op->key))
+        return backup->snapshot && snapshot_answer(backup->snapshot, op->kind, op->key, access);
+    *access = (struct access){.port = access->port, .error = AREG_ECORRUPT};
+    snprintf(access->detail, sizeof access->detail, "it needs shard %u, which has no quorum",
+             (uint32_t)backup_shard_of_key(backup, op->key));
+    return true;
+}
+
 bool access_begin(struct backup *backup, struct access *access, struct client_op op)
 {
     access_clear(access);
     access->port = backup->port;
     access->op = (struct port_op){.outcome = keep_outcome, .arg = access};
+    if (answer_at_once(backup, access, &op))
+        return backup_tick(backup);
     const uint64_t given_ns = op.deadline_ns;
     const bool is_routed = backup->pool.shard_count > 0 && op.kind <= CLIENT_DEL && !op.is_in_shard;
     const int64_t shard = is_routed ? backup_shard_of_key(backup, op.key) : -1;

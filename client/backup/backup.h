@@ -15,6 +15,9 @@
 #include "client/backup/format.h"
 #include "client/engine/floor.h"
 #include "client/port/port.h"
+#include "core/shard_table.h"
+
+struct snapshot;
 
 enum {
     /* Operations in flight, and the bytes of their values. One value is always allowed. */
@@ -34,6 +37,9 @@ struct backup {
     const struct cluster *cluster; /* lent by the engine, after backup_cluster() */
     struct map *map;               /* of backup_map(), one reference */
     struct pool pool;              /* "the call's pool", for all operations; zeroed: those of the cluster file */
+    bool is_partial;               /* an export goes on past shards without a quorum, */
+    struct shard_table missing;    /* which are these */
+    struct snapshot *snapshot;     /* borrowed; if set, it answers the reads and listings of the call's pool */
     enum areg_error error;
     struct areg_backup_report report;
 };
@@ -95,9 +101,20 @@ uint64_t backup_known_rescue_ns(struct backup *backup);
 int64_t backup_shard_of_key(const struct backup *backup, struct slice key);
 /**
  * After a timeout: whether the key's shard answers, so that another try is worth a whole timeout. Waits for a quarter
- * of one. If the shard is silent, the caller must fail.
+ * of one. If the shard is silent, the caller must fail; but a partial export gives the shard up, and gets true.
  */
 bool backup_probe(struct backup *backup, struct slice key);
+/**
+ * List one key of each shard that may hold keys with this prefix, so that the engine knows its configuration. A partial
+ * export gives up the shards that are silent; other errors are left to later operations.
+ */
+bool backup_probe_shards(struct backup *backup, struct slice prefix);
+/** Whether a partial export has given up the shard of this key. */
+bool backup_misses_key(const struct backup *backup, struct slice key);
+/** After backup_cluster(): whether backup_pools() use this shard for keys with the prefix, and it is not given up. */
+bool backup_needs_shard(const struct backup *backup, uint32_t shard, struct slice prefix);
+/** The shards of backup_pools(). */
+struct shard_range backup_shards(const struct backup *backup);
 
 /** One operation on a register, and its outcome. Zeroed, or cleared by access_clear(), before its first use. */
 struct access {
@@ -108,6 +125,8 @@ struct access {
     enum denial denial;
     uint64_t end_ns;
     struct tag tag;
+    struct tag version;    /* as in struct client_done, */
+    uint32_t config_index; /* and its `configuration` */
     bool is_decided;
     uint64_t ttl_ms; /* that is left */
     uint32_t value_bytes;

@@ -30,6 +30,14 @@ struct sink {
     struct source *former;  /* the file that will be replaced; or NULL */
 };
 
+/** A temporary file for the values of a consistent export. */
+struct spool {
+    /** Empty it. Called before the first use, too. */
+    bool (*reset)(struct spool *spool);
+    bool (*append)(struct spool *spool, struct slice bytes);
+    bool (*read)(struct spool *spool, uint64_t offset, uint8_t *to, size_t bytes);
+};
+
 struct backup_driver {
     /** Called often, and around each wait: show the progress, and fail the backup if it was interrupted. */
     void (*tick)(struct backup *backup);
@@ -39,10 +47,10 @@ struct backup_driver {
     bool (*is_busy)(struct backup *backup);
     /** A random number, not 0. */
     uint64_t (*draw_id)(struct backup *backup);
-    /** Decrypt the value of a GET in the backup's pool, or set `done->error`. NULL: the client has no value keys. */
-    void (*reveal)(struct backup *backup, struct slice key, struct client_done *done);
+    /** Decrypt the value of a GET, or set `done->error`. `pool` is as backup_new_pool(). NULL: it has no value keys. */
+    void (*reveal)(struct backup *backup, const char *pool, struct slice key, struct client_done *done);
     /** Replace a counted value by its encrypted form. NULL likewise. */
-    bool (*seal)(struct backup *backup, struct slice key, struct slice *value);
+    bool (*seal)(struct backup *backup, const char *pool, struct slice key, struct slice *value);
 
     /** A call goes on while the port waits, until it pauses or ends. After an error, `*detail` is lent. */
     enum areg_error (*begin_call)(struct backup *backup, const struct areg_call_request *request,

@@ -6,8 +6,10 @@
  */
 #include "client/backup/export.h"
 
+#include "client/backup/instant.h"
 #include "client/backup/journal.h"
 #include "client/backup/procedures.h"
+#include "client/backup/setup.h"
 #include "client/map/job.h"
 #include "codec/checksum.h"
 #include "core/check.h"
@@ -92,7 +94,10 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
     };
     if (access->error && access->error != AREG_ENOTFOUND) {
         const struct slice shown = shown_key(key, exporter->backup->pool.kind == POOL_OBJECTS);
-        backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
+        if (backup_misses_key(exporter->backup, key)) /* Its whole shard was reported. */
+            exporter->backup->report.unreadable_count++;
+        else
+            backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
         record.kind = EXPORT_LOST;
         record.tag = TAG_ZERO;
     } else if (export_is_unchanged(earlier, access->tag)) {
@@ -224,7 +229,8 @@ static bool check_stray_part(struct exporter *exporter, const struct read *read)
     struct slice name;
     struct inner inner;
     return !is_decided || !inner_parse(key_copy_slice(&read->key), &name, &inner) || inner.number == INNER_RECORD ||
-           !key_has_prefix(name, exporter->prefix) || export_note_headless(exporter, name);
+           !key_has_prefix(name, exporter->prefix) || backup_misses_key(exporter->backup, name) ||
+           export_note_headless(exporter, name);
 }
 
 static bool write_register(struct exporter *exporter, struct read *read)
@@ -356,7 +362,7 @@ static bool choose_pools(struct exporter *exporter, const struct export_request 
             may_read(exporter, &pool->pool))
             exporter->pools[exporter->pool_count++] = pool->pool;
     }
-    if (map)
+    if (map && !shard_table_find(&backup->missing, MAP_SHARD))
         add_deleted_pools(exporter, map);
     qsort(exporter->pools, exporter->pool_count, sizeof exporter->pools[0], compare_names);
     return !backup->error;
@@ -432,7 +438,12 @@ static bool find_floor(struct exporter *exporter)
     const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
     for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
         backup->pool = exporter->pools[i];
-        if (is_deleted(&backup->pool) || backup->pool.kind == POOL_OBJECTS)
+        if (is_deleted(&backup->pool))
+            continue;
+        const struct slice key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
+        if (backup->is_partial && !backup_probe_shards(backup, key_prefix))
+            return false;
+        if (backup->pool.kind == POOL_OBJECTS)
             continue;
         if (!backup_list(backup, options, &exporter->listing) ||
             (!backup_next_key(backup, &exporter->listing, &exporter->listed) && backup->error))
@@ -445,9 +456,26 @@ static bool find_floor(struct exporter *exporter)
     return !backup->error;
 }
 
+/* Each object is whole already, and an object pool has no transactions. */
+static bool take_instant(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    if (!exporter->snapshot.spool || backup->pool.kind == POOL_OBJECTS)
+        return true;
+    const struct instant_request request = {
+        .prefix = exporter->prefix, .earlier = &exporter->earlier_ahead, .reads = &exporter->reads};
+    exporter->reads.salvage = NULL; /* It is read once, in the order of the file. */
+    const bool is_taken =
+        reader_enter(&exporter->earlier_ahead, backup_new_pool(backup)) && instant_take(&exporter->snapshot, &request);
+    exporter->reads.salvage = &exporter->salvage;
+    return is_taken;
+}
+
 static bool begin_pool(struct exporter *exporter, unsigned index)
 {
     struct backup *backup = exporter->backup;
+    backup->snapshot = NULL;
+    snapshot_clear(&exporter->snapshot);
     backup->pool = exporter->pools[index];
     exporter->key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
     exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
@@ -458,7 +486,8 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
         return false;
     if (is_deleted(&backup->pool))
         return true;
-    if (!backup_list(backup, (struct listing_options){.prefix = exporter->key_prefix}, &exporter->listing))
+    if (!take_instant(exporter) ||
+        !backup_list(backup, (struct listing_options){.prefix = exporter->key_prefix}, &exporter->listing))
         return false;
     exporter->has_listed = backup_next_key(backup, &exporter->listing, &exporter->listed);
     return !backup->error;
@@ -503,16 +532,25 @@ static bool write_header(struct exporter *exporter)
     struct export_record record = {
         .kind = EXPORT_HEADER,
         .key = exporter->prefix,
+        .value = exporter->setup,
         .header = {.version = EXPORT_VERSION,
                    .since_id = report->since_id,
                    .begin_ms = report->begin_ms,
                    .full_id = full_id_of(&exporter->earlier),
                    .depth = exporter->earlier.header.depth + 1,
-                   .floor_z = exporter->floor_z},
+                   .floor_z = exporter->floor_z,
+                   .flags = exporter->snapshot.spool ? EXPORT_CONSISTENT : 0},
     };
     memcpy(record.header.pool, exporter->pools[0].name, sizeof record.header.pool);
     snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
-    return writer_put(&exporter->writer, &record, NULL, 0);
+    report->flags = export_report_flags(&record);
+    return writer_put(&exporter->writer, &record, &exporter->setup, 1);
+}
+
+/* Only an export of everything can restore a cluster. */
+static bool take_setup(struct exporter *exporter)
+{
+    return exporter->prefix.bytes > 0 || exporter->pools[0].name[0] || setup_take(exporter->backup, &exporter->setup);
 }
 
 static bool has_other_pools(const struct exporter *exporter, const struct reader *former)
@@ -533,6 +571,8 @@ static const char *why_former_is_kept(const struct exporter *exporter)
     const struct reader *former = &exporter->former;
     if (exporter->backup->report.unreadable_count > 0)
         return "may hold the unreadable registers";
+    if (exporter->backup->report.missing_shard_count > 0)
+        return "may hold the missing shards";
     if (!former->id)
         return NULL;
     if (!former->has_header)
@@ -554,7 +594,10 @@ static bool open_files(struct exporter *exporter, const struct export_request *r
     struct sink *sink = request->sink;
     exporter->writer.backup = backup;
     exporter->writer.sink = sink;
-    return (!request->earlier || open_earlier(exporter, request->earlier)) && sink->begin(sink) &&
+    return (!request->earlier || open_earlier(exporter, request->earlier)) &&
+           (!request->earlier_again ||
+            reader_open(&exporter->earlier_ahead, backup, READER_EARLIER, request->earlier_again)) &&
+           sink->begin(sink) &&
            (!sink->salvage || reader_open(&exporter->salvage, backup, READER_SALVAGE, sink->salvage)) &&
            (!sink->former || reader_open(&exporter->former, backup, READER_SALVAGE, sink->former));
 }
@@ -581,7 +624,7 @@ static bool run(struct exporter *exporter, const struct export_request *request)
     if (exporter->only_checks)
         return check_pools(exporter, request);
     if (!open_files(exporter, request) || !choose_pools(exporter, request) || !fits_earlier(exporter) ||
-        !find_floor(exporter) || !begin_pool(exporter, 0))
+        !find_floor(exporter) || !take_setup(exporter) || !begin_pool(exporter, 0))
         return false;
     bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
@@ -589,6 +632,8 @@ static bool run(struct exporter *exporter, const struct export_request *request)
                 (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
     if (!is_ok || !writer_finish(&exporter->writer, why_former_is_kept(exporter)))
         return false;
+    if (backup->report.missing_shard_count > 0)
+        return backup_fail(backup, AREG_ECORRUPT, "some shards have no quorum; the export has the keys of all others");
     return backup->report.unreadable_count == 0 ||
            backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable or missing; the export has all others");
 }
@@ -602,6 +647,10 @@ static void exporter_destroy(struct exporter **place)
     reads_fini(&exporter->inner_reads);
     log_finder_fini(&exporter->finder);
     listing_close(&exporter->listing);
+    exporter->backup->snapshot = NULL;
+    snapshot_clear(&exporter->snapshot);
+    slice_unref(&exporter->setup);
+    reader_close(&exporter->earlier_ahead);
     reader_close(&exporter->earlier);
     reader_close(&exporter->salvage);
     reader_close(&exporter->former);
@@ -618,5 +667,7 @@ void backup_export(struct backup *backup, const struct export_request *request)
     }
     exporter->backup = backup;
     exporter->only_checks = !request->sink;
+    exporter->snapshot = (struct snapshot){.backup = backup, .spool = request->spool};
+    backup->is_partial = request->is_partial;
     run(exporter, request);
 }

@@ -5,6 +5,7 @@
 #define CLIENT_BACKUP_EXPORT_H
 
 #include "client/backup/holes.h"
+#include "client/backup/snapshot.h"
 #include "client/backup/writer.h"
 
 struct exporter {
@@ -19,6 +20,10 @@ struct exporter {
     struct reads reads;
     struct reads inner_reads;
     struct log_finder finder;
+    struct slice setup; /* counted */
+
+    struct snapshot snapshot;    /* of the present pool; it has no spool unless the export is consistent */
+    struct reader earlier_ahead; /* `earlier` once more, for the snapshot */
 
     unsigned pool_count;
     struct pool pools[EXPORT_POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */

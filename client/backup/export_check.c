@@ -83,7 +83,8 @@ static bool check_decoded(struct log_export *log)
     char text[HOLES_TEXT_BYTES];
     log->is_whole = !holes_describe(&holes, log->name, text);
     if (!log->is_whole && !log->backup->error)
-        backup_problem(log->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, log->name), "%s", text);
+        backup_problem(log->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, log->name), "%s",
+                       log->backup->missing.count > 0 ? "the export lacks some parts of this log or queue" : text);
     return !log->backup->error;
 }
 

@@ -79,10 +79,10 @@ static bool has_value(const struct export_record *record)
 static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
-        return record->header.full_id ? 9 : 7;
+        return 11;
     if (record->ttl_ms > 0)
         return 8;
-    return record->kind == EXPORT_END ? 1 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
+    return record->kind == EXPORT_END ? 2 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
 }
 
 void export_record_put(struct bytes_writer *writer, const struct export_record *record)
@@ -100,10 +100,12 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         else
             field_put_nil(writer);
         field_put_number(writer, record->header.floor_z);
-        if (record->header.full_id) {
-            field_put_number(writer, record->header.full_id);
-            field_put_number(writer, record->header.depth);
-        }
+        field_put_number(writer, record->header.full_id);
+        field_put_number(writer, record->header.full_id ? record->header.depth : 0);
+        field_put_number(writer, record->header.flags);
+        put_fixed(writer, MSGPACK_BIN32, record->value.bytes);
+    } else if (record->kind == EXPORT_END) {
+        field_put_number(writer, record->missing_shard_count);
     } else if (record->kind == EXPORT_POOL) {
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
@@ -113,7 +115,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
                                      (record->pool.kind == POOL_OBJECTS ? EXPORT_OBJECTS : 0) |
                                      (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0) |
                                      (record->pool.is_deleted ? EXPORT_POOL_DELETED : 0));
-    } else if (record->kind != EXPORT_END) {
+    } else {
         field_put_bin(writer, record->key);
         field_put_tag(writer, record->tag);
         field_put_number(writer, record->flags);
@@ -136,6 +138,12 @@ void export_record_put_tail(struct bytes_writer *writer, const struct export_rec
         field_put_nil(writer);
     if (record->ttl_ms > 0)
         field_put_number(writer, record->ttl_ms);
+}
+
+uint64_t export_report_flags(const struct export_record *header)
+{
+    return (header->header.flags & EXPORT_CONSISTENT ? AREG_EXPORT_CONSISTENT : 0) |
+           (header->value.bytes > 0 ? AREG_EXPORT_HAS_SETUP : 0);
 }
 
 static const char malformed[] = "malformed";
@@ -189,6 +197,10 @@ static void get_header(struct field_reader *reader, struct export_record *record
         record->header.full_id = field_get_number(reader, UINT64_MAX, malformed);
     if (field_has_more(reader))
         record->header.depth = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        record->header.flags = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        record->value = field_get_bin(reader, 0, AREG_VALUE_BYTES_MAX, malformed);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)
@@ -228,6 +240,8 @@ bool export_record_get(struct slice bytes, struct export_record *record)
         get_pool(&reader, &record->pool);
     else if (kind != EXPORT_END)
         get_register(&reader, record);
+    else if (field_has_more(&reader))
+        record->missing_shard_count = field_get_number(&reader, UINT64_MAX, malformed);
     field_close_array(&reader);
     record->key.owner = record->value.owner = bytes.owner;
     return !reader.why && reader.at == reader.end;

@@ -16,7 +16,7 @@ enum {
     EXPORT_HEAD_BYTES = 34,
     EXPORT_HEAD_FIRST_BYTE = 0x96,
     /* A record that this release writes, without the bytes of its value. */
-    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 80,
+    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 96,
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
     EXPORT_POOL_COUNT_MAX = 2 * POOL_COUNT_MAX, /* those of the cluster, and the deleted ones */
 };
@@ -50,6 +50,9 @@ enum {
     EXPORT_WHOLE = 64, /* the head of a log that was found to have no hole */
 };
 
+/** The flags of a header. */
+enum { EXPORT_CONSISTENT = 1 };
+
 struct export_header {
     uint64_t version;
     uint64_t since_id; /* 0: a full export */
@@ -57,6 +60,7 @@ struct export_header {
     uint64_t full_id; /* of the full export that begins the chain; 0: this is that export, or it is unknown */
     uint64_t depth;   /* the number of exports before this one in its chain, if `full_id` is known */
     uint64_t floor_z; /* the highest floor of the exported shards */
+    uint64_t flags;
     char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
 };
 
@@ -85,8 +89,9 @@ struct export_record {
     struct tag tag;
     uint32_t flags;
     struct export_base base;
-    struct slice value; /* PUT, PIECE */
-    uint64_t ttl_ms;    /* PUT: the time that was left; 0: the key does not expire */
+    struct slice value;           /* PUT, PIECE; HEADER: the set-up (setup.h), or empty */
+    uint64_t ttl_ms;              /* PUT: the time that was left; 0: the key does not expire */
+    uint64_t missing_shard_count; /* END */
 };
 
 void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head);
@@ -95,6 +100,8 @@ bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *
 /** Write a record up to the bytes of its value. The caller appends those, and then the tail. */
 void export_record_put(struct bytes_writer *writer, const struct export_record *record);
 void export_record_put_tail(struct bytes_writer *writer, const struct export_record *record);
+/** The `flags` of struct areg_backup_report for a file with this header. */
+uint64_t export_report_flags(const struct export_record *header);
 /** The record's slices point into `bytes`, and have the same owner. False: it is malformed. */
 bool export_record_get(struct slice bytes, struct export_record *record);
 

@@ -43,9 +43,15 @@ void import_note(struct importer *importer)
 
 /* ---------------------------------------------------------------- the journal */
 
+/* Imports of different parts of one file may share a journal, and must not count for each other. */
+static uint64_t journal_id(const struct importer *importer, uint64_t export_id)
+{
+    return export_id ^ selection_digest(&importer->selection);
+}
+
 static bool add_to_journal(struct importer *importer, uint64_t offset)
 {
-    const struct journal_entry entry = {importer->reader.id, offset, importer->keeps_existing};
+    const struct journal_entry entry = {journal_id(importer, importer->reader.id), offset, importer->keeps_existing};
     const bool is_added = journal_add(importer->backup, &importer->pool->journal, entry);
     const uint64_t now_ns = port_now_ns(importer->backup->port);
     importer->journal_ns = now_ns + JOURNAL_NS_MIN + (now_ns - importer->begin_ns) / JOURNAL_TIME_SHARE;
@@ -71,8 +77,8 @@ static bool check_order(struct importer *importer)
     const uint64_t since_id = reader->header.since_id;
     const bool is_incremental = reader->has_header ? since_id != 0 : reader->record.flags & EXPORT_INCREMENTAL;
     const bool is_new = pool->source.name[0] && !pool->source.is_incremental;
-    if (!is_incremental || is_new || importer->is_forced || last->id == reader->id ||
-        (last->id == since_id && last->offset == JOURNAL_COMPLETE))
+    if (!is_incremental || is_new || importer->is_forced || last->id == journal_id(importer, reader->id) ||
+        (last->id == journal_id(importer, since_id) && last->offset == JOURNAL_COMPLETE))
         return true;
     if (pool->journal.prefix.bytes == 0)
         return backup_fail(importer->backup, AREG_ESTALE,
@@ -81,7 +87,7 @@ static bool check_order(struct importer *importer)
                            reader->has_header ? "this client may not use all of its prefix" : "its header is damaged");
     char state[64] = "none was imported";
     if (last->id)
-        snprintf(state, sizeof state, "the last import was %016" PRIx64 "%s", last->id,
+        snprintf(state, sizeof state, "the last import was %016" PRIx64 "%s", journal_id(importer, last->id),
                  last->offset == JOURNAL_COMPLETE ? "" : ", and is incomplete");
     return backup_fail(importer->backup, AREG_ESTALE,
                        "out of order: this export follows the export %016" PRIx64 ", but %s%s%s; nothing was "
@@ -94,8 +100,8 @@ static bool check_order(struct importer *importer)
 static bool begin_or_resume(struct importer *importer)
 {
     const struct journal_entry last = importer->pool->journal.last;
-    if (importer->is_forced || last.id != importer->reader.id || last.offset == 0 || last.offset == JOURNAL_COMPLETE ||
-        last.keeps_existing != importer->keeps_existing)
+    if (importer->is_forced || last.id != journal_id(importer, importer->reader.id) || last.offset == 0 ||
+        last.offset == JOURNAL_COMPLETE || last.keeps_existing != importer->keeps_existing)
         return add_to_journal(importer, 0);
     importer->pool->resume_offset = last.offset;
     return true;
@@ -157,7 +163,8 @@ static bool import_next(struct importer *importer)
     struct reader *reader = &importer->reader;
     uint32_t head_bytes = 0;
     const bool is_object = reader->record.flags & EXPORT_OBJECTS;
-    if (!import_fits_pool(importer, is_object, &importer->backup->pool))
+    if (!import_fits_pool(importer, is_object, &importer->backup->pool) ||
+        !selection_check_bucket(&importer->selection, &reader->record))
         return false;
     if (!is_object && is_log(importer, &head_bytes))
         return import_log(importer);
@@ -187,8 +194,8 @@ static void use_pool(struct importer *importer, struct import_pool *pool)
     importer->writes.changes_pool = strcmp(pool->source.name, backup_new_pool(importer->backup)) != 0;
     importer->writes.warned_pools = 0;
     log_finder_fini(&importer->finder);
-    importer->finder.prefix =
-        backup_key_prefix(&pool->target, key_copy_slice(&importer->reader.prefix), &importer->key_prefix_room);
+    importer->finder.prefix = backup_key_prefix(&pool->target, importer->prefix, &importer->key_prefix_room);
+    importer->finder.is_direct = importer->selection.key_count > 0;
 }
 
 static bool for_each_pool(struct importer *importer, bool (*step)(struct importer *))
@@ -203,8 +210,8 @@ static bool for_each_pool(struct importer *importer, bool (*step)(struct importe
 static bool check_journal(struct importer *importer)
 {
     const struct reader *reader = &importer->reader;
-    return (!reader->has_header ||
-            journal_read(importer->backup, &importer->pool->journal, reader->id, importer->finder.prefix)) &&
+    return (!reader->has_header || journal_read(importer->backup, &importer->pool->journal,
+                                                journal_id(importer, reader->id), importer->finder.prefix)) &&
            check_order(importer);
 }
 
@@ -212,7 +219,9 @@ static bool mark_shards(struct importer *importer)
 {
     struct writes *writes = &importer->writes;
     const struct tag tag = importer->reader.decided_tag;
+    /* Marks are for the keys that the file lacks. Single keys and new names have none that could repeat a token. */
     return (writes->floor_z == 0 && tag_is_zero(tag)) || importer->pool->target.kind == POOL_OBJECTS ||
+           importer->selection.key_count > 0 || importer->selection.is_renamed ||
            journal_mark_shards(writes, &importer->pool->journal, importer->finder.prefix,
                                writes_above_tokens(writes, tag));
 }
@@ -242,6 +251,20 @@ static bool import_pool(struct importer *importer)
     return writes_finish(&importer->writes, UINT64_MAX) && (!reader->has_more || note_progress(importer));
 }
 
+static bool is_selected(struct export_record *record, void *arg)
+{
+    struct importer *importer = arg;
+    const struct backup *backup = importer->backup;
+    const bool is_of_other_pool =
+        backup->port && backup->own_pool[0] && strcmp(record->pool.name, importer->pools[0].source.name) != 0;
+    return !is_of_other_pool && selection_filter(&importer->selection, record);
+}
+
+static bool select_records(struct importer *importer)
+{
+    return selection_is_whole(&importer->selection) || reader_set_filter(&importer->reader, is_selected, importer);
+}
+
 static bool import_all(struct importer *importer)
 {
     struct backup *backup = importer->backup;
@@ -250,8 +273,9 @@ static bool import_all(struct importer *importer)
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
     importer->writes.floor_z = reader->header.floor_z;
     importer->begin_ns = port_now_ns(backup->port);
+    importer->prefix = selection_prefix(&importer->selection, key_copy_slice(&reader->prefix), &importer->prefix_room);
     if (!import_choose_pools(importer) || !for_each_pool(importer, check_journal) ||
-        !for_each_pool(importer, begin_or_resume))
+        !for_each_pool(importer, begin_or_resume) || !select_records(importer))
         return false;
     while (reader->has_more && import_pool(importer))
         continue;
@@ -261,26 +285,68 @@ static bool import_all(struct importer *importer)
 
 /* ---------------------------------------------------------------- the call */
 
-static bool run(struct importer *importer, struct source *source)
+/* Pieces and the inner registers of logs are no keys for users. */
+static void list_record(const struct backup *backup, const struct export_record *record, areg_export_entry_fn *each)
 {
-    struct backup *backup = importer->backup;
-    struct areg_backup_report *report = &backup->report;
+    static const char *const states[] = {
+        [EXPORT_PUT] = "value", [EXPORT_DEL] = "deleted", [EXPORT_SAME] = "unchanged", [EXPORT_LOST] = "lost"};
+    const bool is_object = record->flags & EXPORT_OBJECTS;
+    const struct slice key = shown_key(record->key, is_object);
+    if (record->kind == EXPORT_PIECE || unit_key(record).bytes != record->key.bytes)
+        return;
+    struct areg_export_entry entry = {record->pool.name,   key.at,        key.bytes, states[record->kind],
+                                      record->value.bytes, record->ttl_ms};
+    __attribute__((cleanup(name_fini))) struct object_name name = {0};
+    if (is_object && name_decode(record->value, &name) == AREG_OK)
+        entry.value_bytes = name.manifest.bytes;
+    each(&entry, backup->arg);
+}
+
+static void check_all(struct importer *importer, areg_export_entry_fn *each)
+{
     struct reader *reader = &importer->reader;
-    if (!reader_open(reader, backup, READER_IMPORT, source))
-        return false;
+    for (select_records(importer); reader->has_more; reader_advance(reader)) {
+        import_note(importer);
+        if (each)
+            list_record(importer->backup, &reader->record, each);
+    }
+}
+
+static void describe_file(const struct reader *reader, struct areg_backup_report *report)
+{
     report->id = reader->id;
+    report->flags = reader->report_flags;
     report->since_id = reader->header.since_id;
     report->begin_ms = reader->header.begin_ms;
-    report->total_bytes = source->size_bytes;
+    report->total_bytes = reader->source->size_bytes;
     report->prefix_bytes = reader->prefix.bytes;
     memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
     snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
     for (unsigned i = 0; i < reader->pool_count; i++)
         text_append(report->named_pools, sizeof report->named_pools, "%s%s", i > 0 ? " " : "", reader->pools[i].name);
-    if (backup->port && (reader->has_more || report->damage_count == 0))
+}
+
+static bool run(struct importer *importer, const struct import_request *request)
+{
+    struct backup *backup = importer->backup;
+    struct areg_backup_report *report = &backup->report;
+    struct reader *reader = &importer->reader;
+    struct source *source = request->source;
+    if (!selection_init(&importer->selection, backup, &request->selection) ||
+        !reader_open(reader, backup, READER_IMPORT, source))
+        return false;
+    describe_file(reader, report);
+    if (request->setup)
+        *request->setup = slice_ref(reader->setup);
+    else if (!backup->port)
+        check_all(importer, request->each);
+    else if (reader->has_more || report->damage_count == 0)
         import_all(importer);
-    for (; !backup->port && reader->has_more; reader_advance(reader))
-        import_note(importer);
+    report->missing_shard_count = reader->missing_shard_count;
+    if (reader->missing_shard_count > 0)
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_SHARD},
+                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum",
+                       reader->missing_shard_count, reader->missing_shard_count > 1 ? "s" : "");
     if (report->id == 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",
                            source->name);
@@ -291,9 +357,10 @@ static bool run(struct importer *importer, struct source *source)
         return backup_fail(backup, AREG_EACCES,
                            "the import is not complete, because access to some keys was denied; repeat it with a key "
                            "that may write them all");
-    return report->skipped_count == 0 ||
-           backup_fail(backup, importer->writes.skip_error,
-                       "some keys were skipped, or are still broken; all others were imported");
+    if (report->skipped_count > 0)
+        return backup_fail(backup, importer->writes.skip_error ? importer->writes.skip_error : AREG_EINVAL,
+                           "some keys were skipped, or are still broken; all others were imported");
+    return selection_check_found(&importer->selection, source->name);
 }
 
 static void importer_destroy(struct importer **place)
@@ -306,10 +373,11 @@ static void importer_destroy(struct importer **place)
     listing_close(&importer->listing);
     log_finder_fini(&importer->finder);
     reader_close(&importer->reader);
+    selection_fini(&importer->selection);
     free(importer);
 }
 
-void backup_import(struct backup *backup, struct source *source, uint64_t flags)
+void backup_import(struct backup *backup, const struct import_request *request)
 {
     __attribute__((cleanup(importer_destroy))) struct importer *importer = calloc(1, sizeof *importer);
     if (!importer) {
@@ -318,7 +386,7 @@ void backup_import(struct backup *backup, struct source *source, uint64_t flags)
     }
     importer->backup = importer->writes.backup = importer->reads.backup = backup;
     importer->writes.reads = &importer->reads;
-    importer->keeps_existing = flags & AREG_IMPORT_KEEP_EXISTING;
-    importer->is_forced = flags & AREG_IMPORT_FORCE;
-    run(importer, source);
+    importer->keeps_existing = request->flags & AREG_IMPORT_KEEP_EXISTING;
+    importer->is_forced = request->flags & AREG_IMPORT_FORCE;
+    run(importer, request);
 }

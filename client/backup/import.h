@@ -6,6 +6,7 @@
 
 #include "client/backup/holes.h"
 #include "client/backup/journal.h"
+#include "client/backup/selection.h"
 #include "client/backup/writes.h"
 
 /** One pool of the file, or all its pools of the cluster file. */
@@ -24,6 +25,9 @@ struct importer {
     struct import_pool pools[EXPORT_POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
     struct import_pool *pool;                            /* the one in use */
     struct reader reader;
+    struct selection selection;
+    struct slice prefix; /* of the names that it writes */
+    struct key_copy prefix_room;
     struct writes writes;
     struct reads reads;       /* of parts and pieces, in the search for holes */
     struct log_finder finder; /* its prefix is that of the keys in the pool */

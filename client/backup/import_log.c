@@ -387,7 +387,7 @@ static bool keep_trim(struct log_import *log, struct slice *value)
         return backup_fail_memory(log->backup);
     struct envelope envelope;
     if (envelope_parse(&log->wanted.value, 1, &envelope) &&
-        log->backup->driver->seal(log->backup, log->name, &log->trimmed_head))
+        log->backup->driver->seal(log->backup, backup_new_pool(log->backup), log->name, &log->trimmed_head))
         *value = log->trimmed_head;
     return !log->backup->error;
 }

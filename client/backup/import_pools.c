@@ -61,10 +61,11 @@ static bool choose_all(struct importer *importer)
     const struct reader *reader = &importer->reader;
     unsigned missing_count = 0;
     char missing[(NAMED_COUNT_MAX + 1) * (POOL_NAME_BYTES_MAX + 2)] = "";
-    if (!reader_is_of_one_new_pool(reader))
+    const bool is_of_bucket = importer->selection.bucket_record.from.bytes > 0;
+    if (!reader_is_of_one_new_pool(reader) && !is_of_bucket)
         choose(importer, &genesis_pools, &(struct pool){0});
     for (unsigned i = 0; i < reader->pool_count && !importer->backup->error; i++) {
-        if (is_needless(importer->backup, &reader->pools[i]))
+        if (is_needless(importer->backup, &reader->pools[i]) || (is_of_bucket && reader->pools[i].kind != POOL_OBJECTS))
             continue;
         const struct pool *target = find_target(importer->backup, &reader->pools[i]);
         if (target)
@@ -77,8 +78,9 @@ static bool choose_all(struct importer *importer)
     return (missing_count == 0 && !importer->backup->error) ||
            backup_fail(importer->backup, AREG_EINVAL,
                        "the cluster lacks the pool%s %s; nothing was written. Create %s with \"areg-reconfig "
-                       "pool create\", or import one pool at a time with --pool",
-                       missing_count > 1 ? "s" : "", missing, missing_count > 1 ? "them" : "it");
+                       "pool create\", or import one pool at a time with --pool%s",
+                       missing_count > 1 ? "s" : "", missing, missing_count > 1 ? "them" : "it",
+                       reader->setup.bytes > 0 ? ". To restore a whole cluster, use \"areg-reconfig restore\"" : "");
 }
 
 /* The client's own pool gets the file's pool of the same name, or else the file's only pool. */

@@ -8,9 +8,13 @@
 
 /** Zeroed before its first use. */
 struct listing {
-    struct backup *backup;
-    struct machine *call; /* NULL: it has not begun */
-    size_t next;          /* in the call's batch */
+    struct backup *backup; /* NULL: it has not begun */
+    struct machine *call;  /* NULL: it lists the backup's snapshot */
+    size_t next;           /* in the call's batch, or in the snapshot */
+    struct key_copy prefix;
+    struct key_copy last_key; /* only in a partial export, which may have to list again from there */
+    uint32_t key_count_max;
+    uint32_t missing_count; /* shards that the call leaves out */
 };
 
 struct listing_options {

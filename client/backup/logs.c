@@ -135,7 +135,7 @@ static enum part_form decode(struct backup *backup, struct slice key, const stru
                                                                      .value_bytes = (uint32_t)value_bytes};
     for (; done.piece_count < piece_count; done.piece_count++)
         done.pieces[done.piece_count] = slice_ref(pieces[done.piece_count]);
-    backup->driver->reveal(backup, key, &done);
+    backup->driver->reveal(backup, backup_new_pool(backup), key, &done);
     return done.error ? PART_ENCRYPTED
                       : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part, is_queue);
 }
@@ -306,7 +306,7 @@ static uint32_t head_bytes_of(const struct listed_key *listed)
 bool log_finder_finds(struct backup *backup, struct log_finder *finder, struct slice name, uint64_t since_ns)
 {
     const bool is_restarted =
-        is_short_log_name(name) && !finder->is_direct && (!finder->listing.call || finder->begin_ns < since_ns);
+        is_short_log_name(name) && !finder->is_direct && (!finder->listing.backup || finder->begin_ns < since_ns);
     if (is_restarted)
         restart(backup, finder, name);
     const bool is_direct = !is_short_log_name(name) || finder->is_direct || backup->error;

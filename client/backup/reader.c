@@ -164,21 +164,38 @@ static void take_record(struct reader *reader)
         reader->decided_tag = tag_max(reader->decided_tag, reader->record.tag);
     if (reader->has_more) {
         key_copy_set(&reader->last_key, shown_key(reader->record.key, reader->record.flags & EXPORT_OBJECTS));
-    } else if (need(reader, 1)) {
+        return;
+    }
+    reader->missing_shard_count = reader->record.missing_shard_count;
+    if (need(reader, 1)) {
         char what[128];
         snprintf(what, sizeof what, "bytes follow the end mark at byte %" PRIu64 ", and are ignored", reader->position);
         note_damage(reader, reader->position, what);
     }
 }
 
+static bool is_skipped(struct reader *reader)
+{
+    return reader->has_more && reader->filter && !reader->filter(&reader->record, reader->filter_arg);
+}
+
 bool reader_advance(struct reader *reader)
 {
-    reader->has_more = reader->has_record = false;
-    if (read_record(reader))
-        take_record(reader);
-    if (reader->use == READER_IMPORT)
-        reader->backup->report.file_bytes = reader->position;
+    do {
+        reader->has_more = reader->has_record = false;
+        if (!reader->backup->error && read_record(reader))
+            take_record(reader);
+        if (reader->use == READER_IMPORT)
+            reader->backup->report.file_bytes = reader->position;
+    } while (is_skipped(reader));
     return !reader->backup->error;
+}
+
+bool reader_set_filter(struct reader *reader, reader_filter_fn *filter, void *arg)
+{
+    reader->filter = filter;
+    reader->filter_arg = arg;
+    return is_skipped(reader) ? reader_advance(reader) : !reader->backup->error;
 }
 
 bool reader_enter(struct reader *reader, const char *pool)
@@ -215,6 +232,8 @@ static bool read_header(struct reader *reader)
                            reader->source->name, version);
     reader->has_header = true;
     reader->header = reader->record.header;
+    reader->report_flags = export_report_flags(&reader->record);
+    reader->setup = reader->record.value.bytes > 0 ? slice_ref(reader->record.value) : (struct slice){0};
     key_copy_set(&reader->prefix, reader->record.key);
     return reader_advance(reader);
 }
@@ -230,5 +249,6 @@ bool reader_open(struct reader *reader, struct backup *backup, enum reader_use u
 void reader_close(struct reader *reader)
 {
     reader->has_more = reader->has_record = false;
+    slice_unref(&reader->setup);
     slice_unref(&reader->unread);
 }

@@ -13,6 +13,9 @@ enum reader_use {
     READER_SALVAGE, /* what an interrupted export has left: damage is ignored */
 };
 
+/** May change the reader's record. False: skip it. */
+typedef bool reader_filter_fn(struct export_record *record, void *arg);
+
 struct reader {
     struct backup *backup; /* NULL: not open */
     enum reader_use use;
@@ -27,6 +30,11 @@ struct reader {
     bool has_header;
     struct export_header header;
     struct key_copy prefix;
+    struct slice setup;           /* counted */
+    uint64_t report_flags;        /* see export_report_flags() */
+    uint64_t missing_shard_count; /* known at the end of the file */
+    reader_filter_fn *filter;
+    void *filter_arg;
     struct key_copy last_key; /* of the last intact record, as users call it */
     struct tag decided_tag;   /* the largest so far with EXPORT_DECIDED */
 
@@ -46,6 +54,8 @@ bool reader_open(struct reader *reader, struct backup *backup, enum reader_use u
 void reader_close(struct reader *reader);
 /** Go on to the next record. */
 bool reader_advance(struct reader *reader);
+/** From now on, show only the records that pass the filter, beginning with the present one. */
+bool reader_set_filter(struct reader *reader, reader_filter_fn *filter, void *arg);
 /** Go on to the records of this pool, if there are any. Pools follow in the order of their names, "" first. */
 bool reader_enter(struct reader *reader, const char *pool);
 /** The file's description of this pool, or NULL. */

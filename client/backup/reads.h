@@ -29,6 +29,7 @@ struct read {
     /* The caller's own. */
     struct earlier earlier;
     size_t row_index;
+    void *subject;
 };
 
 struct reads {

@@ -65,6 +65,7 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
 
 bool writer_finish(struct writer *writer, const char *why_kept)
 {
-    return writer_put(writer, &(struct export_record){.kind = EXPORT_END}, NULL, 0) && write_buffer(writer) &&
-           writer->sink->commit(writer->sink, why_kept);
+    const struct export_record end = {.kind = EXPORT_END,
+                                      .missing_shard_count = writer->backup->report.missing_shard_count};
+    return writer_put(writer, &end, NULL, 0) && write_buffer(writer) && writer->sink->commit(writer->sink, why_kept);
 }

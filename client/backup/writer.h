@@ -15,7 +15,7 @@ struct writer {
     uint8_t buffer[WRITER_BUFFER_BYTES];
 };
 
-/** Write a record, and count it. `pieces` is the value of a PUT; of `record->value` only the size is used. */
+/** Write a record, and count it. `pieces` is its value; of `record->value` only the size is used. */
 bool writer_put(struct writer *writer, const struct export_record *record, const struct slice *pieces,
                 unsigned piece_count);
 /** Write the end mark, and commit the sink. */

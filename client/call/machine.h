@@ -50,12 +50,15 @@ struct machine_step {
     bool has_locks;  /* of a transaction: other operations may be waiting for this call, so it must not wait for them */
 };
 
+struct shard_table;
+
 /** Options of a listing that areg.h does not offer. Any other call takes the shards as those of its pool. */
 struct list_options {
-    uint32_t shard_first;   /* of the shards to list */
-    uint32_t shard_count;   /* 0: list the pools that the engine uses */
-    bool lists_deleted;     /* as in struct client_op */
-    uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
+    uint32_t shard_first;               /* of the shards to list */
+    uint32_t shard_count;               /* 0: list the pools that the engine uses */
+    bool lists_deleted;                 /* as in struct client_op */
+    uint32_t key_count_max;             /* on the pages of all shards together; 0: the default */
+    const struct shard_table *left_out; /* borrowed; the listing skips these shards. May be NULL */
 };
 
 /** As in struct log_request. The simulator makes them small. */

@@ -113,12 +113,13 @@ struct code client_code(const struct client *client, struct slice key);
 
 /** How an operation deals with holds (docs/internals/protocol.md, "Holds"). With all zero, a write waits for them. */
 struct hold_use {
-    uint64_t id;          /* random. A read asks for a hold, and a write uses and ends that one; 0: neither */
-    uint64_t since_ns;    /* when the call's first lost try began */
-    uint64_t wait_end_ns; /* from then on, it ignores holds; 0, or too late: after half of its time */
-    uint32_t time_ms;     /* of the hold, at least 1 */
-    bool passes;          /* a write ignores other calls' holds, and a read waits only briefly */
-    bool yields;          /* a write ends with AREG_EBUSY instead of waiting */
+    uint64_t id;           /* random. A read asks for a hold, and a write uses and ends that one; 0: neither */
+    uint64_t since_ns;     /* when the call's first lost try began */
+    uint64_t wait_end_ns;  /* from then on, it ignores holds; 0, or too late: after half of its time */
+    uint32_t time_ms;      /* of the hold, at least 1 */
+    bool passes;           /* a write ignores other calls' holds, and a read waits only briefly */
+    bool yields;           /* a write ends with AREG_EBUSY instead of waiting */
+    uint64_t pause_end_ns; /* set by the engine: until then, a write that passes still waits for an export's pause */
 };
 
 /** For GET, STAT, PUT and DEL. */

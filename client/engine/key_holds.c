@@ -36,13 +36,16 @@ void key_holds_submit(struct operation *operation, const struct client_op *op, u
     const uint64_t wait_ns = use->passes ? use->time_ms * (uint64_t)MS / PASSING_WAIT_SHARE : HOLD_WAIT_NS_MAX;
     const uint64_t end_ns = now_ns + u64_min(left_ns / 2, wait_ns);
     use->wait_end_ns = use->wait_end_ns ? u64_min(use->wait_end_ns, end_ns) : end_ns;
+    /* Expiries and releases change what an export reads. Renewals do not, and it waits for the end of each intent. */
+    const bool is_release = use->passes && !op->access.is_on_version && !op->access.is_renewal;
+    use->pause_end_ns = op->access.is_expiry || is_release ? now_ns + u64_min(left_ns / 2, PAUSE_MS_MAX * MS) : 0;
     use->passes |= op->access.is_expiry;
 }
 
 void key_holds_ignore(struct operation *operation)
 {
     operation->hold.passes = true;
-    operation->hold.wait_end_ns = 0;
+    operation->hold.wait_end_ns = operation->hold.pause_end_ns = 0;
 }
 
 static bool is_held(const struct ask *ask)
@@ -95,7 +98,8 @@ struct key_hold key_holds_field(const struct client *client, const struct operat
     const struct hold_use *use = &operation->hold;
     if (kind == MESSAGE_CLAIM)
         return (struct key_hold){.id = !use->id && is_held(&operation->ask) ? WAITER_ID : use->id,
-                                 .passes = passes(operation, now_ns)};
+                                 .passes = passes(operation, now_ns),
+                                 .waits_for_pause = now_ns < use->pause_end_ns && operation->decision.will_write};
     if (kind != MESSAGE_GET_DATA || !wants_hold(operation, now_ns) || operation->state != OP_DECIDING ||
         operation->decision.step != DECISION_LOOK)
         return (struct key_hold){0};

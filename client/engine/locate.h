@@ -9,7 +9,7 @@
 
 /** Ask all hosts for the shard's latest finalized configuration, unless that was done a moment ago. */
 void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns);
-/** The index of the latest finalized configuration that the engine knows; 0 if it knows none. */
-uint32_t sequence_known_index(const struct client *client, uint32_t shard);
+/** The latest finalized configuration that the engine knows, or NULL. Lent until the next event. */
+const struct config *sequence_known_config(const struct client *client, uint32_t shard);
 
 #endif

@@ -117,10 +117,10 @@ struct view *sequence_known(const struct client *client, uint32_t shard)
     return known ? known->current : NULL;
 }
 
-uint32_t sequence_known_index(const struct client *client, uint32_t shard)
+const struct config *sequence_known_config(const struct client *client, uint32_t shard)
 {
     const struct view *current = sequence_known(client, shard);
-    return current ? current->config.index : 0;
+    return current ? &current->config : NULL;
 }
 
 struct view *sequence_current(struct client *client, uint32_t shard)

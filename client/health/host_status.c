@@ -122,6 +122,7 @@ static const struct row ROWS[] = {
     {FIGURE_RESTORED_SERIAL, ROW_NUMBER, AT(status.restored_serial), NULL},
     {FIGURE_KEPT_SHARDS, ROW_LIST, AT(status.kept_shards), NULL},
     {FIGURE_POOL_TOMBSTONES, ROW_LIST, AT(status.pool_tombstones), NULL},
+    {FIGURE_POOL_USAGE, ROW_LIST, AT(status.pool_usage), NULL},
     {FIGURE_POOL_GARBAGE, ROW_LIST, AT(status.pool_garbage), NULL},
 };
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
@@ -391,6 +392,20 @@ double status_tombstones_in_pools(const struct host_status *status)
     for (struct json_field entry; json_next(&reader, &entry);)
         sum += (double)count_or_zero(&entry);
     return sum;
+}
+
+struct reported_usage status_usage_in(const struct host_status *status, uint32_t shard_first)
+{
+    enum { NUMBER_COUNT = 4 };
+    uint64_t numbers[NUMBER_COUNT] = {0};
+    struct json_field entry;
+    if (!find_pool(&status->pool_usage, shard_first, &entry) || entry.kind != JSON_NESTED)
+        return (struct reported_usage){0};
+    struct json_reader reader = reader_on(&entry);
+    struct json_field element;
+    for (unsigned i = 0; i < NUMBER_COUNT && json_next_element(&reader, &element); i++)
+        numbers[i] = count_or_zero(&element);
+    return (struct reported_usage){numbers[0], numbers[1], numbers[2], numbers[3]};
 }
 
 struct reported_garbage status_garbage_in(const struct host_status *status, uint32_t shard_first)

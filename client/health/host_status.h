@@ -126,6 +126,7 @@ struct host_status {
     struct json_field restored_shards;
     struct json_field kept_shards;
     struct json_field pool_tombstones;
+    struct json_field pool_usage;
     struct json_field pool_garbage;
 };
 
@@ -166,6 +167,15 @@ unsigned status_copy_callers(const struct host_status *status, struct keyless_ca
 uint64_t status_tombstones_in(const struct host_status *status, uint32_t shard_first);
 /** The sum over all pools, which leaves out retired configurations. */
 double status_tombstones_in_pools(const struct host_status *status);
+
+/** What the slots of one host hold of a pool. All zero if it is not known. */
+struct reported_usage {
+    uint64_t slot_count;
+    uint64_t key_count;
+    uint64_t value_bytes;
+    uint64_t fragment_bytes;
+};
+struct reported_usage status_usage_in(const struct host_status *status, uint32_t shard_first);
 
 /** What the names of an object pool list, in the slots of one host. */
 struct reported_garbage {

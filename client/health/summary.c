@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "client/health/census.h"
 #include "client/health/findings.h"
+#include "client/health/rebuild.h"
 
 static struct member_summary summarize_member(const struct cluster_view *view, const struct host_asked *host)
 {
@@ -66,6 +67,27 @@ static struct garbage garbage_of(const struct cluster_view *view, const struct s
     return garbage;
 }
 
+/* The same: the slots of the hosts that answer stand for all. */
+struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
+{
+    struct usage usage = {0};
+    double slot_count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const struct reported_usage reported = status_usage_in(&host->status, pool->shard_first);
+        if (reported.slot_count == 0 || findings_of_host(view, host).state != MEMBER_UP)
+            continue;
+        slot_count += (double)reported.slot_count;
+        usage.key_count += (double)reported.key_count;
+        usage.value_bytes += (double)reported.value_bytes;
+        usage.fragment_bytes += (double)reported.fragment_bytes;
+    }
+    const struct shard *first = shards_find(&view->shards, pool->shard_first);
+    const unsigned n = first && first->has_current ? first->current.code.n : pool->code.n;
+    const double scale = slot_count > 0 ? pool->shard_count / slot_count : 0;
+    return (struct usage){slot_count > 0, usage.key_count * scale, usage.value_bytes * scale,
+                          usage.fragment_bytes * scale * n};
+}
+
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
@@ -75,6 +97,7 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
         add_shard(&pool, shard_health(shard, view->hosts, view->host_count, NULL, 0));
     if (pool.pool.kind == POOL_OBJECTS)
         pool.garbage = garbage_of(view, first);
+    pool.usage = usage_of(view, first->pool);
     return pool;
 }
 
@@ -92,7 +115,8 @@ void health_summarize(const struct cluster_view *view, struct health_summary *su
                                        .waiting_count = rebalancing.waiting_count,
                                        .held_count = rebalancing.held_count,
                                        .fullness = capacity.fullness,
-                                       .shortfall_bytes = capacity.shortfall_bytes};
+                                       .shortfall_bytes = capacity.shortfall_bytes,
+                                       .rebuilt_ns = rebuild_last_ns(view->shards.map)};
     summary->has_scrub_age = census_scrub_age(view, &summary->scrub_age_s);
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard == view->shards.at || shard->pool != shard[-1].pool)

@@ -19,6 +19,16 @@ struct garbage {
     double upload_count;
 };
 
+/** What a pool holds, by the last counts of its members. */
+struct usage {
+    bool is_known;
+    double key_count;
+    double value_bytes;
+    double fragment_bytes; /* on all members together */
+};
+/** `pool` is in the view's map. */
+struct usage usage_of(const struct cluster_view *view, const struct pool *pool);
+
 /** The health and the tolerances are those of the pool's worst shard. */
 struct pool_summary {
     struct pool pool;
@@ -29,6 +39,7 @@ struct pool_summary {
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
     unsigned health_counts[HEALTH_STOPPED + 1];
     struct garbage garbage;
+    struct usage usage;
 };
 /** Sum up the pool whose first shard this is. */
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first);
@@ -44,6 +55,7 @@ struct health_summary {
     unsigned held_count;
     double fullness; /* as in struct capacity */
     uint64_t shortfall_bytes;
+    uint64_t rebuilt_ns; /* see rebuild_last_ns() */
     unsigned pool_count;
     struct pool_summary pools[POOL_COUNT_MAX + 1]; /* in the order of their shards, with the map's own pool */
     unsigned member_count;

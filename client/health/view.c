@@ -359,8 +359,10 @@ static bool take_later_configs(struct inquiry *inquiry, const struct cluster_vie
     port_pause(inquiry->port, HINT_NS_AGAIN);
     bool has_news = false;
     engine = port_lock(inquiry->port);
-    for (const struct shard *shard = view->shards.at; shard < end; shard++)
-        has_news |= !shard->error && sequence_known_index(engine, shard->shard) > shard->current.index;
+    for (const struct shard *shard = view->shards.at; shard < end; shard++) {
+        const struct config *known = sequence_known_config(engine, shard->shard);
+        has_news |= !shard->error && known && known->index > shard->current.index;
+    }
     port_unlock(inquiry->port);
     return has_news;
 }

@@ -56,6 +56,7 @@ enum areg_error areg_scan(struct areg_client *client, const void *prefix, size_t
                                               .key_bytes = prefix_bytes,
                                               .data = chosen.start,
                                               .data_bytes = chosen.start_bytes,
+                                              .flags = chosen.wants_sizes ? AREG_CALL_SIZES : 0,
                                               .count_max = chosen.limit,
                                               .timeout_ms = chosen.timeout_ms};
     enum areg_error error = blocking_run(&blocking, client, request, NULL);

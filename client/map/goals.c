@@ -129,7 +129,7 @@ static void begin_creating(struct map_job *job)
 {
     const struct map_pool *pool = reservation_of(job->draft);
     if (pool->state != POOL_CREATING || !pool->shards ||
-        shard_pool_number(pool->pool.shard_first) != job->options.base->next_pool_number)
+        shard_pool_number(pool->pool.shard_first) < job->options.base->next_pool_number)
         job_fail(job, AREG_EINVAL, "the edit reserves no pool");
     else if (PLANTED(PLANT_POOL_NUMBER_LATE))
         create_shards(job);

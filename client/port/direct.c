@@ -103,8 +103,9 @@ static bool is_unsupported(const struct reply *reply)
     return reply->status == REPLY_VERSION || reply->status == REPLY_UNSUPPORTED;
 }
 
-static void take_reply(struct direct *direct, unsigned line, struct direct_request *asked, const struct reply *reply)
+static void take_reply(struct direct *direct, unsigned line, unsigned index, const struct reply *reply)
 {
+    struct direct_request *asked = &direct->requests[index];
     struct direct_host *host = &direct->hosts[asked->host];
     const uint64_t now_ns = port_now_ns(direct->port);
     if (host->line != line || asked->connection == 0 || asked->error != AREG_EUNAVAIL ||
@@ -123,17 +124,18 @@ static void take_reply(struct direct *direct, unsigned line, struct direct_reque
     if (verdict != DIRECT_ACCEPT)
         return;
     host->progress_ns = now_ns;
-    end_request(direct, asked, is_unsupported(reply) ? AREG_EVERSION : AREG_OK);
+    /* `on_reply` may have moved the requests. */
+    end_request(direct, &direct->requests[index], is_unsupported(reply) ? AREG_EVERSION : AREG_OK);
 }
 
 void direct_hear(struct direct *direct, unsigned line, const struct reply *reply)
 {
     const uint32_t index = reply->phase - direct->first_phase;
     if (reply->status != REPLY_VERSION && index < direct->request_count)
-        take_reply(direct, line, &direct->requests[index], reply);
+        take_reply(direct, line, index, reply);
     /* A host of another protocol version cannot read our packet, so its one reply stands for all. */
     for (unsigned i = 0; reply->status == REPLY_VERSION && i < direct->request_count; i++)
-        take_reply(direct, line, &direct->requests[i], reply);
+        take_reply(direct, line, i, reply);
 }
 
 /* ---------------------------------------------------------------- a run; the port's lock is held */

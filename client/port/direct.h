@@ -69,7 +69,10 @@ struct direct {
     struct port *port;
     /* A host has connected, perhaps again, and nothing was sent yet. It may add and cancel requests. NULL: none. */
     void (*on_connect)(struct direct *direct, unsigned host);
-    /* Judges each reply, except those that mean AREG_EVERSION. It may change the request. NULL: retry after BUSY. */
+    /*
+     * Judges each reply, except those that mean AREG_EVERSION. It may change the request, or add another one, which
+     * moves `asked`. NULL: retry after BUSY.
+     */
     enum direct_verdict (*on_reply)(struct direct *direct, struct direct_request *asked);
     void *arg;
 

@@ -76,14 +76,37 @@ static void reload(struct service *service)
 }
 
 /* This read also keeps the handle up to date with the hosts of the cluster. */
-static enum areg_error probe(struct service *service)
+static enum areg_error read_pool(struct areg_client *client, char why[WHY_TEXT_BYTES])
 {
     struct areg_object *object;
-    enum areg_error error = areg_object_open(service->client, BUCKETS_PREFIX, strlen(BUCKETS_PREFIX), NULL, &object);
-    error = why_fail(service->why, error == AREG_ENOTFOUND ? AREG_OK : error, "%s", areg_detail(service->client));
+    enum areg_error error = areg_object_open(client, BUCKETS_PREFIX, strlen(BUCKETS_PREFIX), NULL, &object);
+    error = why_fail(why, error == AREG_ENOTFOUND ? AREG_OK : error, "%s", areg_detail(client));
     areg_object_close(object);
+    return error;
+}
+
+static enum areg_error probe(struct service *service)
+{
+    const enum areg_error error = read_pool(service->client, service->why);
     handles_refresh(&service->gateway.handles, service->client);
     return error;
+}
+
+/* A handle never leaves its cluster and its pool. But both may have been made anew, and restored from an export. */
+static bool start_over(struct service *service)
+{
+    struct areg_client *client;
+    enum exit_code code;
+    char why[WHY_TEXT_BYTES];
+    if (!call_open(service->call, &client, &code))
+        return false;
+    const bool is_found = read_pool(client, why) == AREG_OK;
+    areg_close(is_found ? service->client : client);
+    if (!is_found)
+        return false;
+    service->client = client;
+    handles_replace(&service->gateway.handles, client);
+    return true;
 }
 
 static void note_probe(struct service *service, enum areg_error error)
@@ -115,7 +138,8 @@ static void serve(struct service *service)
     for (uint64_t probed_ms = clock_now_ms(); tick(service);) {
         if (clock_now_ms() < probed_ms + PROBE_MS)
             continue;
-        note_probe(service, probe(service));
+        const enum areg_error error = probe(service);
+        note_probe(service, error && !gateway->is_cluster_up && start_over(service) ? AREG_OK : error);
         probed_ms = clock_now_ms();
     }
     gateway->is_stopping = true;

@@ -23,7 +23,8 @@ static enum s3_error attach(struct request *request)
     if (!connection_holds(request->connection, SHARE_STREAM) &&
         await_memory(request, (struct reservation){SHARE_WORK, operation->lists ? LISTING_BYTES : WORK_BYTES}))
         return S3_NO_MEMORY;
-    request->client = request->client ? request->client : handles_take(&request->gateway->handles);
+    request->client =
+        request->client ? request->client : handles_take(&request->gateway->handles, &request->generation);
     if (!request->client)
         return S3_NO_MEMORY;
     if (operation->access == ACCESS_NONE || request->bucket.id != 0)
@@ -39,7 +40,7 @@ void dispatch_release(struct request *request)
     if (request->error == S3_UNAVAILABLE) /* All hosts that this handle has found may have been replaced. */
         areg_close(request->client);
     else if (request->client)
-        handles_give(&request->gateway->handles, request->client);
+        handles_give(&request->gateway->handles, request->client, request->generation);
     request->client = NULL;
     draft_close(&request->body);
     connection_release(request->connection, SHARE_WORK);

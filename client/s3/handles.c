@@ -32,10 +32,22 @@ void handles_refresh(struct handles *handles, struct areg_client *current)
         areg_close(former);
 }
 
-struct areg_client *handles_take(struct handles *handles)
+void handles_replace(struct handles *handles, struct areg_client *current)
+{
+    handles_refresh(handles, current);
+    pthread_mutex_lock(&handles->lock);
+    handles->generation++;
+    handles->unused_count = handles->idle_count;
+    pthread_mutex_unlock(&handles->lock);
+    for (struct areg_client *client; (client = take_unused(handles));)
+        areg_close(client);
+}
+
+struct areg_client *handles_take(struct handles *handles, uint64_t *generation)
 {
     struct areg_client *client;
     pthread_mutex_lock(&handles->lock);
+    *generation = handles->generation;
     if (handles->idle_count > 0)
         client = handles->idle[--handles->idle_count];
     else if (areg_clone(&client, handles->model) != AREG_OK)
@@ -45,10 +57,11 @@ struct areg_client *handles_take(struct handles *handles)
     return client;
 }
 
-void handles_give(struct handles *handles, struct areg_client *client)
+void handles_give(struct handles *handles, struct areg_client *client, uint64_t generation)
 {
     pthread_mutex_lock(&handles->lock);
     const bool has_room =
+        generation == handles->generation &&
         array_grow((void **)&handles->idle, handles->idle_count, &handles->idle_room, sizeof(struct areg_client *));
     if (has_room)
         handles->idle[handles->idle_count++] = client;

@@ -15,6 +15,7 @@ struct handles {
     struct areg_client **idle; /* a stack */
     size_t idle_count;
     size_t idle_room;
+    uint64_t generation; /* counts handles_replace() */
     size_t unused_count; /* at its bottom, since the last refresh */
 };
 
@@ -23,9 +24,11 @@ struct handles {
  * follow changes of the cluster, so all hosts that it has found may be gone.
  */
 void handles_refresh(struct handles *handles, struct areg_client *current);
+/** The same, but close all other handles: the idle ones now, and the lent ones when they return. */
+void handles_replace(struct handles *handles, struct areg_client *current);
 /** NULL: out of memory. */
-struct areg_client *handles_take(struct handles *handles);
-void handles_give(struct handles *handles, struct areg_client *client);
+struct areg_client *handles_take(struct handles *handles, uint64_t *generation);
+void handles_give(struct handles *handles, struct areg_client *client, uint64_t generation);
 void handles_fini(struct handles *handles);
 
 #endif

@@ -68,6 +68,7 @@ struct request {
     struct metadata metadata;
 
     struct areg_client *client;
+    uint64_t generation;       /* of the handles, when it took that one */
     struct reservation lacked; /* see request_reserve() */
     struct areg_object *writer;
     uint64_t written_bytes;

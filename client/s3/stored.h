@@ -6,7 +6,6 @@
 
 #include "client/s3/users.h"
 
-#define BUCKETS_PREFIX ".buckets/"
 /** The headers that an object keeps, besides those of its user's metadata. */
 #define STORED_HEADERS "cache-control content-disposition content-encoding content-language content-type expires"
 

@@ -1,7 +1,7 @@
 /*
  * The study "recovery": how long it takes to rebuild lost hosts. Other hosts take their slots
- * [reconfig/plan/placement.h], and fetch k fragments of each register from the first k surviving members. Several new
- * members of a shard divide its registers, and send each other their fragments. Each host's rate is limited in both
+ * [client/placement/placement.h], and fetch k fragments of each register from the first k surviving members. Several
+ * new members of a shard divide its registers, and send each other their fragments. Each host's rate is limited in both
  * directions.
  *
  * Registers move in portions, a few at a time. The clock starts with the admin's command. The protocol's rounds, which

@@ -1,7 +1,7 @@
 /*
  * Experiments too large for the simulator: a thousand hosts, thousands of shards, a hundred thousand clients. They run
  * a model of the engines (reconfig/plan/latency.h) in virtual time, with the real placement algorithm
- * (reconfig/plan/placement.h).
+ * (client/placement/placement.h).
  *
  * Each study answers one question:
  *   balance     how evenly slots, storage and load are spread over the hosts
@@ -42,7 +42,7 @@ struct scale_options {
     unsigned rack_count; /* 0: no host is in a rack */
     unsigned shard_count;
     struct code code;
-    /* "settled": reconfig/plan/placement.h. "hashed": weighted rendezvous hashing alone. "groups": each shard on one
+    /* "settled": client/placement/placement.h. "hashed": weighted rendezvous hashing alone. "groups": each shard on one
      * fixed group of n hosts, as in pools. */
     char placement[SCALE_WORD_BYTES];
     uint64_t key_count;

@@ -48,6 +48,7 @@ struct sim_flags {
     bool has_transactions;
     bool has_objects;
     bool has_backups;
+    bool has_instants;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -152,6 +153,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;
     options->has_backups = flags->has_backups;
+    options->has_instants = flags->has_instants;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
@@ -189,6 +191,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fputs(" --objects", to);
     if (flags->has_backups)
         fputs(" --backups", to);
+    if (flags->has_instants)
+        fputs(" --instants", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
@@ -357,6 +361,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.op_count = 100;
     }
     campaign.sim.has_backups = plant_info(plant)->needs_backups;
+    campaign.sim.has_instants = plant_info(plant)->needs_instants;
     campaign.sim.has_map_disaster = campaign.sim.has_disaster && campaign.sim.map == SIM_MAP_ON;
     campaign.sim.has_disaster &= !campaign.sim.has_map_disaster;
     if (plant_info(plant)->objects)
@@ -496,7 +501,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
            flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
-           flags->has_objects || flags->has_backups;
+           flags->has_objects || flags->has_backups || flags->has_instants;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -530,6 +535,7 @@ static int settle_and_run(struct sim_flags *flags)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
     options.has_backups |= plant_info(plant)->needs_backups;
+    options.has_instants |= plant_info(plant)->needs_instants;
     if (options.has_backups &&
         (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
@@ -578,6 +584,8 @@ static enum exit_code run_sim(struct call *call)
          "like --transactional, with transactions in every run", 0, 0},
         {"objects", 0, FLAG_SWITCH, &flags.has_objects, NULL,
          "like --map, with calls on objects in place of other operations", 0, 0},
+        {"instants", 0, FLAG_SWITCH, &flags.has_instants, NULL,
+         "run consistent exports beside transactions, or as those of --backups", 0, 0},
         {"backups", 0, FLAG_SWITCH, &flags.has_backups, NULL, "run exports and imports in place of other operations", 0,
          0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},

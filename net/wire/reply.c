@@ -400,7 +400,8 @@ static bool is_flag_set(const struct reply *reply)
 {
     return reply->status == REPLY_OK && ((reply->kind == MESSAGE_LIST_KEYS && reply->keys.has_gap) ||
                                          (reply->kind == MESSAGE_READ_CONFIG && reply->is_restored) ||
-                                         (reply->kind == MESSAGE_TRANSFER && reply->transfer.is_restored));
+                                         (reply->kind == MESSAGE_TRANSFER && reply->transfer.is_restored) ||
+                                         (reply->kind == MESSAGE_WATCH && reply->watch.shows_versions));
 }
 
 /* The flag is one more field if it is set, or if the ceiling follows. Older releases skip it. */
@@ -419,6 +420,8 @@ static void get_flag(struct field_reader *reader, struct reply *reply)
         reply->is_restored = field_get_bool(reader, "`is restored` is not a boolean");
     else if (reply->kind == MESSAGE_TRANSFER)
         reply->transfer.is_restored = field_get_bool(reader, "`is restored` is not a boolean");
+    else if (reply->kind == MESSAGE_WATCH)
+        reply->watch.shows_versions = field_get_bool(reader, "`shows versions` is not a boolean");
 }
 
 /* A settled value with a TTL ends with the time that is left. */

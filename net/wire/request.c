@@ -248,7 +248,7 @@ static bool may_be_due(enum message_kind kind)
     return kind == MESSAGE_CLAIM || kind == MESSAGE_PUT_DATA;
 }
 
-/* A get-data and a claim may end with these fields, which older releases skip. */
+/* A get-data, a claim and a watch may end with these fields, which older releases skip. */
 static const struct body_field *hold_body_of(enum message_kind kind)
 {
     static const struct body_field of_get_data[] = {
@@ -261,8 +261,17 @@ static const struct body_field *hold_body_of(enum message_kind kind)
     static const struct body_field of_claim[] = {
         FIELD(hold.id, "the id of a hold is not a number"),
         FIELD(hold.passes, "`passes` is not a boolean"),
+        FIELD(hold.waits_for_pause, "`waits for pause` is not a boolean"),
         {0},
     };
+    static const struct body_field of_watch[] = {
+        FIELD(watch.shows_versions, "`shows versions` is not a boolean"),
+        FIELD(hold.id, "the id of a pause is not a number"),
+        FIELD(hold.time_ms, "the time of a pause is not a 32-bit number"),
+        {0},
+    };
+    if (kind == MESSAGE_WATCH)
+        return of_watch;
     return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_CLAIM ? of_claim : NULL;
 }
 
@@ -293,6 +302,8 @@ static const struct body_field *handoff_of(const struct request *request)
 static const struct body_field *hold_of(const struct request *request)
 {
     const struct body_field *body = hold_body_of(request->kind);
+    if (request->kind == MESSAGE_WATCH)
+        return request->watch.shows_versions ? body : NULL;
     return body && (request->hold.id || request->hold.passes || handoff_of(request)) ? body : NULL;
 }
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, Optional, Union
 
 from . import _library as c
@@ -15,15 +15,16 @@ from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
-_PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept", 6: "pool", 7: "doubt"}
+_PROBLEM_KINDS = dict(enumerate("unreadable damaged skipped plain_pool file_kept pool doubt shard".split(), 1))
 _KEEP_EXISTING, _FORCE = 1, 2
+_CONSISTENT, _PARTIAL = 1, 2
 
 
 class Problem(NamedTuple):
     """
     Something that has not stopped an export or an import.
 
-    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept", "pool" or "doubt"
+    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept", "pool", "doubt" or "shard"
     key     None if it concerns the file
     offset  of damage in the file
     """
@@ -88,15 +89,16 @@ class _Copy(Work[Report]):
             self._problems.append(Problem(kind, key, problem.offset, c.text(problem.detail)))
 
     def run(self, handle: ctypes.c_void_p | None) -> Report:
-        options, raw = type(self._options).from_buffer_copy(self._options), c.CBackupReport(0)
+        options = type(self._options).from_buffer_copy(self._options)
+        raw = c.CBackupReport(ctypes.sizeof(c.CBackupReport))
         options.progress = c.PROGRESS_FN(self.callback(lambda report: self._reports.append(self._report_of(report))))
         options.problem = c.PROBLEM_FN(self.callback(self._note_problem))
         code = self._function(*([handle] if handle else []), self._path, options, raw)
         report = self._report_of(raw)
         for problem in report.problems:
             if problem.kind == "doubt":
-                warnings.warn(f"{problem.key!r}: {problem.message}", RuntimeWarning)
-            elif problem.kind == "plain_pool" or (problem.kind == "pool" and not code):
+                warnings.warn(f"{problem.key!r}: {problem.message}" if problem.key else problem.message, RuntimeWarning)
+            elif problem.kind == "plain_pool" or (problem.kind in ("pool", "shard") and not code):
                 warnings.warn(problem.message, RuntimeWarning)
         if not code:
             return report
@@ -141,6 +143,8 @@ def export_to(
     *,
     since: c.Path | None = None,
     pool: str | None = None,
+    consistent: bool = False,
+    partial: bool = False,
     progress: Progress = None,
     timeout: float | None = None,
 ) -> Work[Report]:
@@ -148,13 +152,16 @@ def export_to(
     Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
     unreadable, or if a log, queue or object lacks one; the file then has all others.
 
-    since     an earlier export: write only what differs from it
-    pool      write only this pool, so that the others may be down (default: the client's pool, else all)
-    progress  called about ten times a second; an exception in it ends the call
-    timeout   for each operation
+    since       an earlier export: write only what differs from it
+    pool        write only this pool, so that the others may be down (default: the client's pool, else all)
+    consistent  write each transactional pool as of one instant. Raises Stale if its keys never rest
+    partial     go on past shards without a quorum, and then raise Incomplete
+    progress    called about ten times a second; an exception in it ends the call
+    timeout     for each operation
     """
     name = c.key_bytes(prefix)
     options = c.CExportOptions(prefix=name, prefix_bytes=len(name), since=c.path_bytes(since), pool=c.path_bytes(pool))
+    options.flags = (_CONSISTENT if consistent else 0) | (_PARTIAL if partial else 0)
     return _Copy(c.lib.areg_export, file, options, progress, timeout)
 
 
@@ -162,6 +169,10 @@ def import_from(
     self: object,
     file: File,
     *,
+    prefix: str | bytes = b"",
+    keys: Iterable[str | bytes] | None = None,
+    bucket: str | None = None,
+    to: str | bytes | None = None,
     keep_existing: bool = False,
     force: bool = False,
     progress: Progress = None,
@@ -171,10 +182,28 @@ def import_from(
     Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it is
     damaged, if keys were skipped or are still broken, or if the import has stopped. Repeat the call to continue.
 
+    prefix         take only the keys or objects that begin with it
+    keys           take only these
+    bucket         take only this bucket of the S3 gateway, with its objects
+    to             write this in place of the prefix, or of the bucket's name
     keep_existing  write only registers that have no value, or a lost one
     force          ignore earlier imports: allow any order, and begin at the file's beginning
     """
-    options = c.CImportOptions(flags=(_KEEP_EXISTING if keep_existing else 0) | (_FORCE if force else 0))
+    options = c.CImportOptions(bucket=c.path_bytes(bucket))
+    options.flags = (_KEEP_EXISTING if keep_existing else 0) | (_FORCE if force else 0)
+    options.prefix = start = c.key_bytes(prefix)
+    options.prefix_bytes = len(start)
+    if to is not None:
+        options.to = new = c.key_bytes(to)
+        options.to_bytes = len(new)
+    if keys is not None:
+        names = [] if isinstance(keys, (str, bytes)) else [c.key_bytes(key) for key in keys]
+        if not names:
+            raise ValueError("keys must be a list of at least one key")
+        options.names = names  # The pointers do not keep them alive.
+        pointers = (ctypes.cast(name, ctypes.POINTER(ctypes.c_char)) for name in names)
+        options.keys = (c.CKey * len(names))(*(c.CKey(at, len(name)) for at, name in zip(pointers, names)))
+        options.key_count = len(names)
     return _Copy(c.lib.areg_import, file, options, progress, timeout)
 
 

@@ -276,6 +276,7 @@ class CBackupReport(ctypes.Structure):
         ("prefix", ctypes.c_uint8 * 1024),
         ("pool", c_char * 40),
         ("named_pools", c_char * 2176),
+        *_fields(c_uint64, "flags missing_shard_count staged_count instant_count pause_ms"),
     ]
 
 
@@ -300,11 +301,24 @@ class CExportOptions(ctypes.Structure):
         ("since", c_char_p),
         ("pool", c_char_p),
         *_BACKUP_END,
+        ("flags", c_uint64),
     ]
 
 
 class CImportOptions(ctypes.Structure):
-    _fields_ = [*_BACKUP_BEGIN, ("flags", c_uint64), *_BACKUP_END]
+    _fields_ = [
+        *_BACKUP_BEGIN,
+        ("flags", c_uint64),
+        *_BACKUP_END,
+        ("prefix", c_char_p),
+        ("prefix_bytes", c_size_t),
+        ("keys", POINTER(CKey)),
+        ("key_count", c_size_t),
+        ("bucket", c_char_p),
+        ("to", c_char_p),
+        ("to_bytes", c_size_t),
+        ("each", c_void_p),
+    ]
 
 
 # name -> return type and argument types. The functions that every call needs are faster without those.

@@ -1,1 +1,1 @@
-areg_folder(LIBRARIES areg_core_text)
+areg_folder(LIBRARIES areg_client_placement)

@@ -9,8 +9,8 @@
 #ifndef RECONFIG_PLAN_MAP_CHANGE_H
 #define RECONFIG_PLAN_MAP_CHANGE_H
 
+#include "client/placement/map_edit.h"
 #include "reconfig/plan/change.h"
-#include "reconfig/plan/map_edit.h"
 
 /** Parse HOST@ADDRESS, or HOST, which leaves the address empty. */
 bool map_host_parse(const char *word, struct map_host *host, char why[CHANGE_WHY_BYTES]) MUST_USE;

@@ -5,7 +5,7 @@
 #ifndef RECONFIG_RUN_EDIT_H
 #define RECONFIG_RUN_EDIT_H
 
-#include "reconfig/plan/map_edit.h"
+#include "client/placement/map_edit.h"
 #include "reconfig/run/change_estimate.h"
 #include "reconfig/run/edit_flags.h"
 

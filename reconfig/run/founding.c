@@ -2,9 +2,9 @@
 
 #include "client/health/balance.h"
 #include "client/health/health.h"
+#include "client/placement/map_edit.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
-#include "reconfig/plan/map_edit.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/map_access.h"
 

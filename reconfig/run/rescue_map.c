@@ -2,11 +2,11 @@
 
 #include "client/engine/moved.h"
 #include "client/health/findings.h"
+#include "client/placement/map_edit.h"
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/text/append.h"
-#include "reconfig/plan/map_edit.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/rescue_advice.h"
 

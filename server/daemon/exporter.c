@@ -4,7 +4,6 @@
 #include "core/os/clock.h"
 #include "net/daemon/http_server.h"
 #include "net/daemon/process_series.h"
-#include "server/daemon/health_monitor.h"
 #include "server/daemon/readiness.h"
 #include "server/daemon/series.h"
 
@@ -153,15 +152,11 @@ const char *exporter_address(const struct exporter *exporter)
     return exporter ? http_server_address(exporter->server) : NULL;
 }
 
-void exporter_attach(struct exporter *exporter, struct host *host, struct service *service)
+void exporter_attach(struct exporter *exporter, struct host *host, struct service *service,
+                     struct health_monitor *monitor)
 {
-    struct health_monitor *monitor = NULL;
     if (!exporter)
         return;
-    if (health_monitor_start(&monitor, host, service_address(service)) != AREG_OK)
-        log_write(host->log, LOG_ERROR,
-                  "the metrics lack the health of the cluster: out of memory, threads or descriptors. Raise these "
-                  "limits, and restart the host");
     pthread_mutex_lock(&exporter->lock);
     exporter->host = host;
     exporter->service = service;
@@ -175,12 +170,10 @@ void exporter_detach(struct exporter *exporter, const char *phase)
     if (!exporter)
         return;
     pthread_mutex_lock(&exporter->lock);
-    struct health_monitor *monitor = exporter->monitor;
     exporter->host = NULL;
     exporter->service = NULL;
     exporter->monitor = NULL;
     exporter->phase = phase;
     exporter->paid_ns = 0;
     pthread_mutex_unlock(&exporter->lock);
-    health_monitor_stop(monitor);
 }

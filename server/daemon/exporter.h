@@ -5,6 +5,7 @@
 #ifndef SERVER_DAEMON_EXPORTER_H
 #define SERVER_DAEMON_EXPORTER_H
 
+#include "server/daemon/health_monitor.h"
 #include "server/daemon/service.h"
 
 struct exporter;
@@ -16,7 +17,8 @@ void exporter_close(struct exporter *exporter);
 const char *exporter_address(const struct exporter *exporter);
 
 /** Report on this host, its service and its cluster. The arguments are lent until exporter_detach(). */
-void exporter_attach(struct exporter *exporter, struct host *host, struct service *service);
+void exporter_attach(struct exporter *exporter, struct host *host, struct service *service,
+                     struct health_monitor *monitor);
 /** There is no service now; `phase` is the static line with which /readyz explains that. */
 void exporter_detach(struct exporter *exporter, const char *phase);
 

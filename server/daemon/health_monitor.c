@@ -1,5 +1,6 @@
 #include "server/daemon/health_monitor.h"
 
+#include "client/health/rebuild.h"
 #include "client/health/settle.h"
 #include "client/health/summary.h"
 #include "client/lib/handle.h"
@@ -11,6 +12,7 @@
 
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -28,11 +30,16 @@ enum { JUDGE_COUNT = 5 };
 struct health_monitor {
     pthread_t thread;
     int stop_fd;
-    struct host_id self;
-    struct areg_client *client;
+    struct host *host;
+    const char *address;    /* the host's own; borrowed */
     struct inquiry inquiry; /* the thread's; its `cluster` does not change once there is a judgement */
-    pthread_mutex_t lock;   /* for the rest */
-    uint64_t judged_ns;     /* 0: there is no judgement */
+    bool is_exported;       /* the host serves metrics */
+    struct rebuild_watch watch;
+    char logged[REBUILD_WHY_BYTES];
+    pthread_mutex_t lock;       /* for the rest */
+    struct areg_client *client; /* opened at the first need */
+    bool is_stopping;
+    uint64_t judged_ns; /* 0: there is no judgement */
     struct health_summary summary;
 };
 
@@ -79,14 +86,54 @@ static bool is_judge(struct inquiry *inquiry, const struct host_id *self)
     return judge_count < JUDGE_COUNT;
 }
 
-static bool judge(struct inquiry *inquiry, const struct host_id *self, struct health_summary *summary)
+static bool open_client(struct health_monitor *monitor)
 {
+    struct areg_client *client = monitor->client;
+    if (!client && handle_open_sealed(&client, &monitor->address, 1, monitor->host->keyring) != AREG_OK)
+        return false;
+    if (!monitor->client && handle_add_moved(client, host_settings(monitor->host).moved) != AREG_OK) {
+        areg_close(client);
+        return false;
+    }
+    pthread_mutex_lock(&monitor->lock);
+    monitor->client = client;
+    const bool is_stopping = monitor->is_stopping;
+    pthread_mutex_unlock(&monitor->lock);
+    monitor->inquiry.port = &client->port;
+    return !is_stopping;
+}
+
+static bool has_rebuild_duty(struct host *host)
+{
+    struct config_snapshot *configs = host->replica && host_fence_state(host) == FENCE_NONE ? host_configs(host) : NULL;
+    const bool has_duty = configs && rebuild_is_duty_of(configs->map, &host->id);
+    config_snapshot_unref(configs);
+    return has_duty;
+}
+
+static void see_to_rebuild(struct health_monitor *monitor, const struct cluster_view *view)
+{
+    char news[REBUILD_WHY_BYTES];
+    rebuild_step(&monitor->watch, &monitor->inquiry, view, news);
+    if (news[0] && strcmp(news, monitor->logged) != 0)
+        log_write(monitor->host->log, LOG_WARN, "%s", news);
+    snprintf(monitor->logged, sizeof monitor->logged, "%s", news);
+}
+
+static bool judge(struct health_monitor *monitor, struct health_summary *summary)
+{
+    struct inquiry *inquiry = &monitor->inquiry;
+    const bool has_duty = has_rebuild_duty(monitor->host);
     struct cluster_view view;
+    if (!has_duty)
+        monitor->watch.count = 0;
+    if ((!has_duty && !monitor->is_exported) || !open_client(monitor))
+        return false;
     inquiry_renew(inquiry);
     if (!inquiry_open(inquiry))
         return false;
     inquiry_update_map(inquiry);
-    if (!is_judge(inquiry, self))
+    if (!has_duty && !is_judge(inquiry, &monitor->host->id))
         return false;
     bool is_judged = view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK && !is_denied(&view.shards);
     if (is_judged) {
@@ -95,6 +142,8 @@ static bool judge(struct inquiry *inquiry, const struct host_id *self, struct he
     }
     if (is_judged)
         health_summarize(&view, summary);
+    if (is_judged && has_duty)
+        see_to_rebuild(monitor, &view);
     view_drop(&view);
     return is_judged;
 }
@@ -114,7 +163,9 @@ static void *run(void *arg)
     struct pollfd stop = {.fd = monitor->stop_fd, .events = POLLIN};
     struct health_summary summary;
     do {
-        const bool is_judged = judge(&monitor->inquiry, &monitor->self, &summary);
+        const bool is_judged = judge(monitor, &summary);
+        if (!is_judged)
+            monitor->watch.count = 0;
         pthread_mutex_lock(&monitor->lock);
         monitor->judged_ns = is_judged ? clock_now_ns() : 0;
         if (is_judged)
@@ -208,6 +259,24 @@ static void print_garbage(FILE *to, const struct cluster *cluster, const struct 
     }
 }
 
+static void print_usage(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const char *const GAUGES[][2] = {
+        {"areg_cluster_pool_keys", "keys with a value; in an object pool, the objects"},
+        {"areg_cluster_pool_value_bytes", "size of the values"},
+        {"areg_cluster_pool_fragment_bytes", "size of their fragments on all hosts"},
+    };
+    for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
+        exposition_family(to, GAUGES[gauge][0], FAMILY_GAUGE, GAUGES[gauge][1]);
+        for (const struct pool_summary *pool = summary->pools; pool < summary->pools + summary->pool_count; pool++) {
+            const double values[] = {pool->usage.key_count, pool->usage.value_bytes, pool->usage.fragment_bytes};
+            if (pool->usage.is_known)
+                exposition_sample(to, GAUGES[gauge][0], LABELS({"cluster", cluster->name}, {"pool", pool->pool.name}),
+                                  values[gauge]);
+        }
+    }
+}
+
 static void print_judgement(FILE *to, const struct health_monitor *monitor)
 {
     const struct cluster *cluster = monitor->inquiry.cluster;
@@ -230,9 +299,13 @@ static void print_judgement(FILE *to, const struct health_monitor *monitor)
                 summary->fullness);
     print_gauge(to, cluster, "areg_cluster_shortfall_bytes",
                 "space that the other hosts lack to repair the loss of the largest", (double)summary->shortfall_bytes);
+    print_gauge(to, cluster, "areg_cluster_auto_rebuild_timestamp_seconds",
+                "when hosts have removed a host that was down, if that is the last edit of the map; else 0",
+                (double)summary->rebuilt_ns / 1e9);
     print_members(to, cluster, summary);
     print_pools(to, cluster, summary);
     print_changes(to, cluster, summary);
+    print_usage(to, cluster, summary);
     print_garbage(to, cluster, summary);
 }
 
@@ -262,16 +335,13 @@ enum areg_error health_monitor_start(struct health_monitor **monitor, struct hos
     if (!made)
         return AREG_ENOMEM;
     pthread_mutex_init(&made->lock, NULL);
-    made->self = host->id;
+    made->host = host;
+    made->address = address;
+    made->is_exported = host_settings(host).metrics != NULL;
     made->inquiry.timeout_ns = TIMEOUT_NS;
     made->inquiry.pause_ns_min = SETTLE_PAUSE_NS;
     made->stop_fd = eventfd(0, EFD_CLOEXEC);
-    enum areg_error error =
-        made->stop_fd < 0 ? AREG_EIO : handle_open_sealed(&made->client, &address, 1, host->keyring);
-    if (error == AREG_OK) {
-        made->inquiry.port = &made->client->port;
-        error = handle_add_moved(made->client, host_settings(host).moved);
-    }
+    enum areg_error error = made->stop_fd < 0 ? AREG_EIO : AREG_OK;
     if (error == AREG_OK && pthread_create(&made->thread, NULL, run, made) != 0)
         error = AREG_ENOMEM;
     if (error != AREG_OK) {
@@ -288,7 +358,11 @@ void health_monitor_stop(struct health_monitor *monitor)
     if (!monitor)
         return;
     eventfd_write(monitor->stop_fd, 1);
-    areg_interrupt(monitor->client);
+    pthread_mutex_lock(&monitor->lock);
+    monitor->is_stopping = true;
+    if (monitor->client)
+        areg_interrupt(monitor->client);
+    pthread_mutex_unlock(&monitor->lock);
     CHECK(pthread_join(monitor->thread, NULL) == 0);
     free_parts(monitor);
 }

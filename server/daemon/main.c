@@ -480,11 +480,18 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
         host_close(&program->host);
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
-    exporter_attach(program->exporter, &program->host, program->service);
+    struct health_monitor *monitor = NULL;
+    if (health_monitor_start(&monitor, &program->host, service_address(program->service)) != AREG_OK)
+        log_write(
+            &program->log, LOG_ERROR,
+            "this host cannot judge the cluster, for its metrics and for automatic rebuilds: out of memory, threads "
+            "or descriptors. Raise these limits, and restart the host");
+    exporter_attach(program->exporter, &program->host, program->service, monitor);
     await_signals(program, awaited);
     end_first_start(program);
     relaunch_forbid();
     say_stopping(program);
+    health_monitor_stop(monitor);
     service_stop(program->service);
     host_close(&program->host);
     log_write(&program->log, LOG_INFO, "stopped");

@@ -58,7 +58,7 @@ struct metrics {
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up, *stuck_intent;
     uint64_t map_serial, restored_serial, kept_tombstone_count;
-    const char *pool_tombstones, *pool_garbage;
+    const char *pool_tombstones, *pool_usage, *pool_garbage;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
@@ -151,6 +151,8 @@ static const struct metric METRICS[] = {
         .series = "store.kept_tombstones"),
     JSON(FIGURE_POOL_TOMBSTONES, pool_tombstones,
         "the tombstones of each pool that has some, by the number of its first shard; since 0.2.0"),
+    JSON(FIGURE_POOL_USAGE, pool_usage,
+        "for each pool, by the number of its first shard: [slots, keys, bytes of values, bytes of fragments]; since 0.3.0"),
     GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag",
         .series = "store.entries"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),

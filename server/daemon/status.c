@@ -228,6 +228,27 @@ static const char *print_garbage(struct status_texts *texts, const struct garbag
     return status_end_json(texts, &json);
 }
 
+/* NULL: there is no room. */
+static const char *print_usage(struct status_texts *texts, const struct usage_status *status)
+{
+    enum { POOL_BYTES_MAX = 88 };
+    char name[NAME_BYTES];
+    if (texts->used_bytes + (size_t)status->count * POOL_BYTES_MAX >= TEXTS_BYTES_MAX)
+        return NULL;
+    struct json_writer json = status_begin_json(texts);
+    json_begin_object(&json, NULL);
+    for (const struct pool_usage *pool = status->pools; pool < status->pools + status->count; pool++) {
+        json_begin_array(&json, name_of_shard(pool->shard_first, name));
+        json_uint(&json, NULL, pool->slot_count);
+        json_uint(&json, NULL, pool->key_count);
+        json_uint(&json, NULL, pool->value_bytes);
+        json_uint(&json, NULL, pool->fragment_bytes);
+        json_end_array(&json);
+    }
+    json_end_object(&json);
+    return status_end_json(texts, &json);
+}
+
 /* ---------------------------------------------------------------- completing a sample */
 
 static void derive_host(struct metrics *sample, const struct status_source *source, struct status_texts *texts)
@@ -275,7 +296,7 @@ static void derive_work(struct metrics *sample, const struct status_source *sour
     sample->stuck_intent = status_add_text(texts, "%s", sample->repair.expiry.stuck);
     sample->repair_shards = print_lacks(texts, &sample->repair, source->now_ns);
     sample->repair_keys = "[]";
-    sample->pool_garbage = NULL;
+    sample->pool_garbage = sample->pool_usage = NULL;
 }
 
 static void derive_tombstones(struct metrics *sample, const struct status_source *source, struct status_texts *texts)
@@ -311,6 +332,7 @@ static void derive_configs(struct metrics *sample, const struct status_source *s
         print_examples(texts, map_pool_of_shard(configs->map, shard), shard, &sample->repair.examples);
     derive_tombstones(sample, source, texts);
     sample->pool_garbage = print_garbage(texts, &sample->repair.garbage);
+    sample->pool_usage = print_usage(texts, &sample->repair.usage);
 }
 
 void status_derive(struct status_sample *sample, const struct status_source *source)

@@ -60,6 +60,8 @@ enum denial guard_judge(const struct grant *grant, const struct map *map, const 
     const unsigned senders = is_planted ? SENDERS_WRITERS : message_row(request->kind).senders;
     if (!(senders >> role_in(grant, request->shard) & 1))
         return DENIAL_ROLE;
+    if (request->kind == MESSAGE_WATCH && request->hold.id && role_in(grant, request->shard) == ROLE_READ)
+        return DENIAL_ROLE; /* A reader must not pause the writers of a whole pool. */
     if (grant->prefix_count == 0 || request->shard == MAP_SHARD || !concerns_registers(request))
         return DENIAL_NONE;
     const struct grant_limits limits = grant_limits(grant);

@@ -1,6 +1,7 @@
 #include "server/replica/hints.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@ enum { BATCH_FIRST_BYTES = 512, RING_KEY_BYTES_PER_HINT = 32 };
 /* The hints of one transaction, each followed by its key. */
 struct hint_batch {
     struct hint_batch *next;
+    uint64_t number;
     size_t used_bytes;
     size_t room_bytes;
     uint8_t at[];
@@ -25,6 +27,8 @@ void hint_feed_fini(struct hint_feed *feed)
 
 static void add(struct hint_feed *feed, struct hint hint, struct slice key)
 {
+    if (!feed->open && !feed->has_dropped)
+        atomic_fetch_add(&feed->begun_number, 1);
     const size_t used_bytes = feed->open ? feed->open->used_bytes : 0;
     const size_t end_bytes = used_bytes + sizeof hint + key.bytes;
     if (!feed->open || end_bytes > feed->open->room_bytes) {
@@ -53,9 +57,11 @@ void hint_feed_add_entry(struct hint_feed *feed, uint32_t shard, uint32_t slot, 
                          const struct entry *entry)
 {
     const struct hint hint = {.tag = lineage_visible_tag(entry->lineage, entry->tag),
+                              .version = lineage_version(entry->lineage, entry->tag),
                               .shard = shard,
                               .slot = slot,
-                              .kind = hint_shows_absence(entry) ? HINT_TOMBSTONE : HINT_VALUE};
+                              .kind = hint_shows_absence(entry) ? HINT_TOMBSTONE : HINT_VALUE,
+                              .is_intent = lineage_attributes(entry->lineage).intent.timer_ms > 0};
     add(feed, hint, key);
 }
 
@@ -71,10 +77,13 @@ void hint_feed_settle(struct hint_feed *feed, bool is_committed)
         atomic_store(&feed->has_lost, true);
     feed->open = NULL;
     feed->has_dropped = false;
+    const uint64_t number = atomic_load(&feed->begun_number);
     if (!is_committed || !batch) {
+        atomic_store(&feed->unpublished_number, number);
         free(batch);
         return;
     }
+    batch->number = number;
     batch->next = atomic_load(&feed->published);
     while (!atomic_compare_exchange_weak(&feed->published, &batch->next, batch))
         continue;
@@ -87,6 +96,7 @@ bool hint_feed_has_news(const struct hint_feed *feed)
 
 bool hint_feed_take(struct hint_feed *feed, hint_fn *each, void *arg)
 {
+    feed->taken_number = u64_max(feed->taken_number, atomic_load(&feed->unpublished_number));
     if (!hint_feed_has_news(feed))
         return true;
     struct hint_batch *oldest = NULL;
@@ -102,6 +112,7 @@ bool hint_feed_take(struct hint_feed *feed, hint_fn *each, void *arg)
             memcpy(&hint, batch->at + at, sizeof hint);
             each(&hint, slice_borrow(batch->at + at + sizeof hint, hint.key_bytes), arg);
         }
+        feed->taken_number = u64_max(feed->taken_number, batch->number);
         oldest = batch->next;
         free(batch);
     }

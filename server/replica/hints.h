@@ -20,11 +20,13 @@ enum hint_kind {
 
 struct hint {
     struct tag tag; /* as applications see it */
+    struct tag version;
     uint32_t shard;
     uint32_t slot;       /* of the configuration; 0: the host is not a member */
     uint32_t key_offset; /* private to the ring */
     uint16_t key_bytes;
     uint8_t kind;
+    bool is_intent;
 };
 
 /* ---------------------------------------------------------------- the feed */
@@ -37,6 +39,10 @@ struct hint_feed {
     bool has_dropped;
     _Atomic(struct hint_batch *) published; /* the newest first */
     atomic_bool has_lost;                   /* a committed hint, for lack of memory */
+    /* Transactions with hints are numbered from 1. Readers see a commit a moment before its hints are published. */
+    atomic_uint_least64_t begun_number;
+    atomic_uint_least64_t unpublished_number; /* of the last one that has ended without a batch */
+    uint64_t taken_number;                    /* hint_feed_take() has passed on the hints up to this one */
 };
 
 void hint_feed_fini(struct hint_feed *feed);

@@ -38,6 +38,36 @@ void key_holds_fini(struct key_holds *holds)
     for (unsigned i = 0; holds->keys && i < PLACE_COUNT; i++)
         slice_unref(&holds->keys[i].key);
     free(holds->keys);
+    slice_unref(&holds->pause.prefix);
+}
+
+/* ---------------------------------------------------------------- the pause */
+
+/* Further requests never lengthen a pause. After its end, writers get as much time as it has taken. */
+static void ask_for_pause(struct pause *pause, uint64_t now_ns, const struct request *request)
+{
+    const struct key_hold *hold = &request->hold;
+    if (hold->id == pause->id && hold->time_ms == 0)
+        pause->end_ns = u64_min(pause->end_ns, now_ns);
+    if (hold->id == pause->id || hold->time_ms == 0 || now_ns < 2 * pause->end_ns - pause->begin_ns)
+        return;
+    const struct slice prefix = slice_copy(request->watch.prefix);
+    if (prefix.bytes != request->watch.prefix.bytes)
+        return;
+    slice_unref(&pause->prefix);
+    *pause = (struct pause){.id = hold->id,
+                            .shard_first = request->shard,
+                            .shard_count = request->watch.shard_count,
+                            .prefix = prefix,
+                            .begin_ns = now_ns,
+                            .end_ns = now_ns + u64_min(hold->time_ms, PAUSE_MS_MAX) * MS};
+}
+
+static bool is_paused(const struct pause *pause, uint64_t now_ns, const struct request *request)
+{
+    return now_ns < pause->end_ns && request->kind == MESSAGE_CLAIM &&
+           (!request->hold.passes || request->hold.waits_for_pause) &&
+           request->shard - pause->shard_first < pause->shard_count && key_has_prefix(request->key, pause->prefix);
 }
 
 /* ---------------------------------------------------------------- the end of a hold */
@@ -183,6 +213,10 @@ static void release(struct held_key *held, uint64_t now_ns, uint64_t id)
 
 bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct request *request)
 {
+    if (request->kind == MESSAGE_WATCH && request->hold.id)
+        ask_for_pause(&holds->pause, now_ns, request);
+    if (is_paused(&holds->pause, now_ns, request))
+        return false;
     const bool is_about_hold = request->kind == MESSAGE_GET_DATA && request->hold.id != 0;
     /* Every key may read the map, and must not delay the admins by that. */
     if (is_about_hold && request->hold.time_ms > 0)

@@ -9,8 +9,19 @@
 
 enum { DENIED_CLAIM_COUNT = 512 };
 
+/** The hold of a consistent export, on all keys with a prefix. A host has one at a time. */
+struct pause {
+    uint64_t id;
+    uint32_t shard_first;
+    uint32_t shard_count;
+    struct slice prefix; /* counted */
+    uint64_t begin_ns;
+    uint64_t end_ns;
+};
+
 /** All zero: empty. */
 struct key_holds {
+    struct pause pause;
     struct held_key *keys;               /* NULL before the first hold */
     uint64_t idle_ns;                    /* from then on, no key is held */
     uint64_t denied[DENIED_CLAIM_COUNT]; /* digests of recently denied claims that had no id */

@@ -146,6 +146,18 @@ static enum areg_error put_successor(struct watch_report *report, const struct m
     return error;
 }
 
+static bool shows_versions(const struct watch_report *report)
+{
+    return report->request->watch.shows_versions && !PLANTED(PLANT_EXPORT_IGNORES_LOCKS);
+}
+
+static struct watch_hint key_hint_of(const struct watch_report *report, const struct hint *hint, struct slice key)
+{
+    const bool is_exact = shows_versions(report);
+    return (struct watch_hint){WATCH_HINT_KEY, .key = key, .tag = is_exact ? hint->version : hint->tag,
+                               .is_tombstone = hint->kind == HINT_TOMBSTONE && !(is_exact && hint->is_intent)};
+}
+
 /* During a listing the ring gets half of the page, so that neither starves the other. */
 static enum areg_error report_ring(struct watch_report *report)
 {
@@ -170,9 +182,7 @@ static enum areg_error report_ring(struct watch_report *report)
         else if (hint->kind == HINT_SUCCESSOR)
             error = put_successor(report, of, &is_retired);
         else
-            put(report, of,
-                (struct watch_hint){WATCH_HINT_KEY, .key = key, .tag = hint->tag,
-                                    .is_tombstone = hint->kind == HINT_TOMBSTONE});
+            put(report, of, key_hint_of(report, hint, key));
     }
     return error;
 }
@@ -250,6 +260,9 @@ static bool list_key(struct slice key, const struct stored_register *found, void
         hint.is_tombstone = hint_shows_absence(newest);
         hint.is_confirmed = tag_compare(found->confirmed, newest->tag) >= 0;
     }
+    /* A rollback that is not complete shows an old tag, but the lock below it may still commit. */
+    if (newest && !hint.is_confirmed && shows_versions(report))
+        hint.tag = lineage_version(newest->lineage, newest->tag);
     if (!found || newest || !tag_is_zero(found->trimmed)) /* Otherwise it has only a promise. */
         put(report, scan->of, hint);
     report->step_count++;
@@ -335,7 +348,7 @@ enum areg_error watch_report_write(struct watch_report *report, struct store_txn
 {
     const struct memberships *memberships = &report->options->replica->memberships;
     *reply = reply_for(request, REPLY_OK);
-    reply->watch = (struct watch_reply){0};
+    reply->watch = (struct watch_reply){.shows_versions = request->watch.shows_versions};
     report->txn = txn;
     report->request = request;
     report->reply = reply;

@@ -20,9 +20,10 @@ struct waiter {
     struct waiter **place; /* that points to it there */
     struct watch_caller caller;
     struct request request;
-    uint64_t due_ns;    /* 0: it was never held */
-    uint64_t quiet_end; /* no hint before this number concerns it */
-    uint8_t bytes[];    /* its prefix and its cursor */
+    uint64_t due_ns;         /* 0: it was never held */
+    uint64_t quiet_end;      /* no hint before this number concerns it */
+    uint64_t awaited_number; /* of the last transaction whose hints its reply must cover */
+    uint8_t bytes[];         /* its prefix and its cursor */
 };
 
 struct waiter_queue {
@@ -40,10 +41,11 @@ struct tables {
 struct watchers {
     struct watchers_options with;
     struct hint_ring ring;
-    struct tables *tables; /* NULL: there was no request yet */
+    struct tables *tables;     /* NULL: there was no request yet */
+    struct waiter_queue early; /* by `awaited_number`; they wait for the hints of a commit */
     struct waiter_queue ready;
     struct waiter_queue held; /* by `due_ns` */
-    uint32_t count;           /* in both */
+    uint32_t count;           /* in all three */
     struct watch_figures figures;
 };
 
@@ -83,6 +85,7 @@ void watchers_destroy(struct watchers *watchers, void (*release)(void *peer))
 {
     if (!watchers)
         return;
+    free_queue(&watchers->early, release);
     free_queue(&watchers->ready, release);
     free_queue(&watchers->held, release);
     hint_ring_fini(&watchers->ring);
@@ -166,7 +169,12 @@ static void take_hint(const struct hint *hint, struct slice key, void *arg)
 
 void watchers_collect(struct watchers *watchers, uint64_t now_ns)
 {
-    const bool is_whole = hint_feed_take(&watchers->with.replica->hints, watchers->tables ? take_hint : NULL, watchers);
+    struct hint_feed *feed = &watchers->with.replica->hints;
+    const bool is_whole = hint_feed_take(feed, watchers->tables ? take_hint : NULL, watchers);
+    for (struct waiter *waiter; (waiter = watchers->early.first) && waiter->awaited_number <= feed->taken_number;) {
+        dequeue(&watchers->early, waiter);
+        enqueue(&watchers->ready, waiter);
+    }
     while (watchers->held.first && (!is_whole || watchers->held.first->due_ns <= now_ns))
         wake(watchers, watchers->held.first);
     if (!is_whole)
@@ -216,7 +224,9 @@ bool watchers_take(struct watchers *watchers, const struct request *request, str
     };
     waiter->request.watch.prefix = copy_to(waiter->bytes, watch->prefix);
     waiter->request.watch.cursor = copy_to(waiter->bytes + watch->prefix.bytes, watch->cursor);
-    enqueue(&watchers->ready, waiter);
+    const struct hint_feed *feed = &watchers->with.replica->hints;
+    waiter->awaited_number = watch->shows_versions ? atomic_load(&feed->begun_number) : 0;
+    enqueue(waiter->awaited_number > feed->taken_number ? &watchers->early : &watchers->ready, waiter);
     watchers->count++;
     watchers->figures.request_count++;
     return true;

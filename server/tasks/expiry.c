@@ -33,8 +33,8 @@ enum {
     VISIT_COUNT_MAX = 512, /* timers in one step */
     TURN_DELAY_MS = 300,
     RETRY_DELAY_MS = 1200, /* By then, a confirmation has ended the timer of a replaced entry. */
-    PAUSE_MS_MIN = 1000,
-    PAUSE_MS_MAX = 10000,
+    SHORTEST_PAUSE_MS = 1000,
+    LONGEST_PAUSE_MS = 10000,
     PAUSE_MS_PER_FAILURE = 10,
     VISITS_PER_PAUSE_MS = 10,
     TIMEOUT_MS_MIN = 2000, /* of each operation */
@@ -400,7 +400,7 @@ static void retry(struct expiry *expiry, struct store_txn *txn)
     expiry->status.late_s = pass->late_s;
     if (!pass->has_met_intent)
         expiry->status.stuck[0] = '\0';
-    *pass = (struct pass){.begin_ms = expiry->time_ms + u64_min(PAUSE_MS_MIN + more_ms, PAUSE_MS_MAX)};
+    *pass = (struct pass){.begin_ms = expiry->time_ms + u64_min(SHORTEST_PAUSE_MS + more_ms, LONGEST_PAUSE_MS)};
     expiry->walks[RETRY_WALK] = store_timer_before(0);
     turn_probes(expiry);
 }

@@ -727,6 +727,7 @@ static void fill_status(const struct task *task, struct task_status *status)
                                    .rebalancer = status->rebalancer,
                                    .expiry = status->expiry,
                                    .garbage = status->garbage,
+                                   .usage = status->usage,
                                    .is_asked = task->is_asked,
                                    .counters = mender->counters};
     if (mender->turn == 0) { /* It has not looked at any shard yet. */

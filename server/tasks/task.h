@@ -25,6 +25,7 @@
     ROW(TASK_SWEEPER, sweeper_task)                                                                                    \
     ROW(TASK_COLLECTOR, collector_task)                                                                                \
     ROW(TASK_COMPACTOR, compactor_task)                                                                                \
+    ROW(TASK_USAGE, usage_task)                                                                                        \
     ROW(TASK_REPAIR, repair_task)                                                                                      \
     ROW(TASK_SCRUB, scrub_task)
 

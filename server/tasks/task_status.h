@@ -124,6 +124,22 @@ struct garbage_status {
     struct pool_garbage pools[POOL_COUNT_MAX];
 };
 
+/* ---------------------------------------------------------------- usage */
+
+/** What the host's current configurations of one pool held at the last count. */
+struct pool_usage {
+    uint32_t shard_first;
+    uint32_t slot_count;
+    uint64_t key_count;      /* with a value; in an object pool, the objects */
+    uint64_t value_bytes;    /* of the newest values */
+    uint64_t fragment_bytes; /* of all entries */
+};
+
+struct usage_status {
+    unsigned count;
+    struct pool_usage pools[POOL_COUNT_MAX];
+};
+
 /* ---------------------------------------------------------------- all tasks */
 
 struct task_status {
@@ -131,6 +147,7 @@ struct task_status {
     struct rebalancer_status rebalancer;
     struct expiry_status expiry;
     struct garbage_status garbage;
+    struct usage_status usage;
     /* The repair. */
     bool is_asked; /* the surveys of tasks_ask(), or their repairs, are under way */
     struct mender_counters counters;

@@ -196,6 +196,31 @@ struct memory_sink memory_sink_create(void)
     return (struct memory_sink){.sink = {.begin = begin_sink, .append = append, .commit = commit}};
 }
 
+static bool reset_spool(struct spool *spool)
+{
+    ((struct memory_spool *)spool)->output.file.bytes = 0;
+    return true;
+}
+
+static bool append_to_spool(struct spool *spool, struct slice bytes)
+{
+    return append(&((struct memory_spool *)spool)->output.sink, bytes);
+}
+
+static bool read_spool(struct spool *spool, uint64_t offset, uint8_t *to, size_t bytes)
+{
+    const struct memory_file *file = &((struct memory_spool *)spool)->output.file;
+    CHECK(offset + bytes <= file->bytes);
+    if (bytes > 0)
+        memcpy(to, file->at + offset, bytes);
+    return true;
+}
+
+struct memory_spool memory_spool_create(void)
+{
+    return (struct memory_spool){.spool = {.reset = reset_spool, .append = append_to_spool, .read = read_spool}};
+}
+
 /* ---------------------------------------------------------------- the driver of backups */
 
 static struct backup_process *process_of(struct backup *backup)

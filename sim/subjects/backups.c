@@ -222,7 +222,8 @@ static void end_command(struct operator_state *state, struct sim_backup *command
     const struct backup *backup = &command->backup;
     const enum areg_error error = backup->error;
     const bool is_usual = error == AREG_ECANCELED || error == AREG_EUNAVAIL || error == AREG_EFULL ||
-                          error == AREG_ECORRUPT || (error == AREG_ESTALE && backup->report.skipped_count > 0);
+                          error == AREG_ECORRUPT ||
+                          (error == AREG_ESTALE && (backup->report.skipped_count > 0 || sim->options.has_instants));
     trace_note(sim, "the %s ends with %s %s", name, error_name(error), backup->report.detail);
     if (!is_done && (!is_usual || try_count + 1 == STORMY_TRY_COUNT + CALM_TRY_COUNT))
         broken(sim, is_usual ? "liveness" : "command", "an %s fails with %s: %.300s", name, error_name(error),
@@ -254,9 +255,16 @@ static bool try_export(struct operator_state *state, unsigned try_count)
     output.sink.salvage = &salvage.source;
     site->calls_left = random_below(&sim->random, 4) ? sim->options.op_count / 4 : 0;
     state->running = &command.backup;
-    backup_export(&command.backup, &(struct export_request){.prefix = slice_borrow(SITE_PREFIX, strlen(SITE_PREFIX)),
-                                                            .earlier = is_full ? NULL : &earlier.source,
-                                                            .sink = &output.sink});
+    struct memory_source earlier_again = earlier;
+    struct memory_spool spool = memory_spool_create();
+    const bool is_consistent = sim->options.has_instants;
+    backup_export(&command.backup,
+                  &(struct export_request){.prefix = slice_borrow(SITE_PREFIX, strlen(SITE_PREFIX)),
+                                           .earlier = is_full ? NULL : &earlier.source,
+                                           .sink = &output.sink,
+                                           .spool = is_consistent ? &spool.spool : NULL,
+                                           .earlier_again = is_consistent && !is_full ? &earlier_again.source : NULL});
+    free(spool.output.file.at);
     const bool is_done = command.backup.error == AREG_OK;
     workload_count(&sim->report->backups.exports, command.backup.error);
     end_command(state, &command, "export", try_count, is_done);
@@ -306,7 +314,7 @@ static bool run_import(struct operator_state *state, const struct chain_link *li
     if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
         input.slow_port = &state->process.port;
     state->running = &command.backup;
-    backup_import(&command.backup, &input.source, flags);
+    backup_import(&command.backup, &(struct import_request){.source = &input.source, .flags = flags});
     const enum areg_error error = command.backup.error;
     const bool has_skipped = (error == AREG_ESTALE || (error == AREG_ECORRUPT && state->site->is_harmed)) &&
                              command.backup.report.skipped_count > 0;
@@ -476,6 +484,7 @@ static struct sim_options shape_options(struct sim_options options)
     return (struct sim_options){
         .seed = options.seed,
         .has_backups = true,
+        .has_instants = options.has_instants,
         .has_disaster = options.has_disaster,
         .has_map_disaster = options.has_map_disaster,
         .pool = has_map || (can_decide && random_below(&random, 5) > 0) ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,

@@ -56,6 +56,13 @@ struct memory_sink {
     struct memory_file file;
 };
 
+struct memory_spool {
+    struct spool spool; /* first */
+    struct memory_sink output;
+};
+
+/** The caller frees `output.file.at`. */
+struct memory_spool memory_spool_create(void);
 /** `bytes` are borrowed. */
 struct memory_source memory_source_of(struct slice bytes);
 /** The caller frees `file.at`. */

@@ -216,6 +216,25 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
     log->last_tags[key] = entry->tag;
 }
 
+const struct txn_record *txn_log_export(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key,
+                                        struct slice value, struct tag tag)
+{
+    const struct txn_record *write =
+        value.bytes > 0 ? txn_log_see(sim, log, key, value, (struct areg_tag){tag.z, tag.w}) : NULL;
+    const uint32_t number = write ? (uint32_t)write->op.value_hash : TXN_NONE;
+    trace_note(sim, "try %u exports %s %s under " TAG_FORMAT, try, name_of(sim, log, key), write ? "present" : "absent",
+               TAG_ARGUMENTS(tag));
+    add_record(log, try, key,
+               (struct history_op){.kind = HISTORY_READ,
+                                   .has_value = write != NULL,
+                                   .value_hash = number,
+                                   .has_version = true,
+                                   .version = tag,
+                                   .start_ns = txn_log_try(log, try)->begin_ns,
+                                   .end_ns = sim->now_ns});
+    return write ? txn_log_record(log, number) : NULL;
+}
+
 void txn_log_expect(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
                     uint32_t put)
 {

@@ -64,6 +64,9 @@ struct slice txn_log_write(struct sim *sim, struct txn_log *log, uint32_t try, u
 /** The call has read a key. `entry->error` is AREG_OK or AREG_ENOTFOUND. */
 void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
                   const struct areg_entry *entry);
+/** An export, which counts as this try, has this value (empty: none) of a key. Returns the value's write, or NULL. */
+const struct txn_record *txn_log_export(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key,
+                                        struct slice value, struct tag tag);
 /** A condition has held: the key has the value of this put, or none (TXN_NONE). That counts as a read. */
 void txn_log_expect(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
                     uint32_t put);

@@ -89,6 +89,11 @@ void transactions_fini(struct sim *sim)
     txn_log_fini(&txns->log);
 }
 
+struct txn_log *transactions_log(const struct sim *sim)
+{
+    return sim->txns ? &sim->txns->log : NULL;
+}
+
 static const struct sim_key *key_of(const struct sim *sim, unsigned key)
 {
     return &sim->keys[sim->txns->log.key_first + key];

@@ -9,6 +9,7 @@
 #include "sim/subjects/calls.h"
 
 struct sim_op;
+struct txn_log;
 
 enum { SIM_TXN_KEY_COUNT = 5, SIM_TXN_READ_COUNT = 2 };
 
@@ -31,6 +32,8 @@ extern const struct call_subject subject_transactions;
 
 /** Add the keys to `sim->keys`, if this run has transactions. */
 void transactions_name_keys(struct sim *sim);
+/** NULL: this run has no transactions. */
+struct txn_log *transactions_log(const struct sim *sim);
 /** Whether the client may use these keys now. */
 bool transactions_are_possible(struct sim *sim, uint32_t client_index);
 /** Begin a call without random limits, cancellations or crashes. The client must have no other one. */

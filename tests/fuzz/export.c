@@ -1,8 +1,9 @@
 /*
- * Export files. A fuzzer cannot guess checksums, so the input is also read as a single record, and as a file whose
- * checksums are mended.
+ * Export files. A fuzzer cannot guess checksums, so the input is also read as a set-up, as a single record, and as a
+ * file whose checksums are mended.
  */
 #include "client/backup/logs.h"
+#include "client/backup/setup.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "tests/fuzz/fuzz.h"
@@ -11,6 +12,15 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+
+static void check_setup(struct slice bytes)
+{
+    static struct cluster_setup setup;
+    const bool is_accepted = setup_decode(bytes, &setup) == AREG_OK;
+    for (unsigned i = 0; is_accepted && i < setup.pool_count; i++)
+        CHECK(setup.pools[i].shard_count > 0 && strnlen(setup.pools[i].name, sizeof setup.pools[i].name) > 0);
+    setup_fini(&setup);
+}
 
 /* An accepted record is written again with the same content. */
 static void check_record(struct slice bytes)
@@ -69,6 +79,7 @@ static void mend_checksums(uint8_t *at, size_t bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
+    check_setup(slice_borrow(at, bytes));
     check_record(slice_borrow(at, bytes));
     check_file(slice_borrow(at, bytes));
     uint8_t *mended = malloc(bytes + 1);

@@ -28,3 +28,6 @@ areg_test(sim.disasters.objects.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --objects --disaster --seeds 100 --ops 20 --clients 2)
 areg_test(sim.disasters.watchers.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --watchers --disaster --map --seeds 100 --ops 20 --clients 2)
+areg_test(sim.instants.long long ALONE NO_SANITIZER BUILD release COMMAND ${release_lab} sim -q --instants --seeds 100)
+areg_test(sim.instants.backups.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --instants --backups --seeds 30 --ops 60)

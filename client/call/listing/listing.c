@@ -17,6 +17,7 @@
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/shard_table.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -357,10 +358,13 @@ static void fetch_pages(struct machine *machine)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static void add_shards(struct key_merge *merge, uint32_t shard_first, uint32_t shard_count)
+static void add_shards(struct machine *machine, uint32_t shard_first, uint32_t shard_count)
 {
+    const struct shard_table *left_out = machine->options.listing.left_out;
+    struct key_merge *merge = machine->merge;
     for (uint32_t shard = shard_first; shard < shard_first + shard_count; shard++)
-        merge->streams[merge->stream_count++] = (struct key_stream){.shard = shard, .page.has_more = true};
+        if (!left_out || !shard_table_find(left_out, shard))
+            merge->streams[merge->stream_count++] = (struct key_stream){.shard = shard, .page.has_more = true};
 }
 
 /* Let all streams begin after this key. False: out of memory. */
@@ -401,11 +405,11 @@ static bool add_streams(struct machine *machine, const struct cluster *cluster)
     if (!merge->streams || !merge->heap)
         return false;
     if (!cluster)
-        add_shards(merge, options->shard_first, shard_count);
+        add_shards(machine, options->shard_first, shard_count);
     for (unsigned i = 0; cluster && i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
         if (cluster_pool_may_hold(cluster, pool, machine->key))
-            add_shards(merge, pool->shard_first, pool->shard_count);
+            add_shards(machine, pool->shard_first, pool->shard_count);
     }
     const unsigned key_count_max = options->key_count_max ? options->key_count_max : LIST_KEY_COUNT_MAX;
     const unsigned share = key_count_max / (merge->stream_count ? merge->stream_count : 1);

@@ -18,6 +18,7 @@ enum {
 
 struct scan {
     bool wants_values;
+    bool wants_sizes;    /* instead */
     uint64_t left_count; /* until the limit */
     size_t count;        /* of the batch */
     size_t batch_bytes;  /* of its values, as they were listed */
@@ -58,6 +59,7 @@ bool scan_add(struct machine *machine, const struct listed_key *listed)
                                                        .key_bytes = listed->key.bytes,
                                                        .tag = {listed->tag.z, listed->tag.w},
                                                        .data = "",
+                                                       .data_bytes = scan->wants_sizes ? listed->value_bytes : 0,
                                                        .detail = ""};
     return true;
 }
@@ -176,7 +178,9 @@ void scan_begin(struct machine *machine)
     scan->wants_values = machine->request.kind == AREG_CALL_SCAN;
     scan->left_count = limit ? limit : UINT64_MAX;
     machine->result.entries = scan->entries;
-    machine->options.listing.lists_deleted = scan->wants_values; /* Only such pages have the sizes of the values. */
+    scan->wants_sizes = !scan->wants_values && (machine->request.flags & AREG_CALL_SIZES);
+    /* Only such pages have the sizes of the values. */
+    machine->options.listing.lists_deleted = scan->wants_values || scan->wants_sizes;
     machine->options.listing.key_count_max = limit < KEY_PAGE_COUNT_MAX ? limit : 0;
     key_merge_begin(machine);
 }

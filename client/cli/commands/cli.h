@@ -8,8 +8,10 @@
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 
+extern const struct command command_backup;
 extern const struct command command_collect;
 extern const struct command command_del;
+extern const struct command command_du;
 extern const struct command command_export;
 extern const struct command command_get;
 extern const struct command command_import;

@@ -5,10 +5,10 @@
 
 #include "client/cli/commands/doubts.h"
 
-static const struct command *const commands[] = {&command_get,     &command_put,    &command_del,    &command_stat,
-                                                 &command_ls,      &command_watch,  &command_ping,   &command_log,
-                                                 &command_queue,   &command_lease,  &command_txn,    &command_upload,
-                                                 &command_collect, &command_export, &command_import, NULL};
+static const struct command *const commands[] = {
+    &command_get,    &command_put,     &command_del,    &command_stat,   &command_ls,     &command_du,
+    &command_watch,  &command_ping,    &command_log,    &command_queue,  &command_lease,  &command_txn,
+    &command_upload, &command_collect, &command_export, &command_import, &command_backup, NULL};
 static const char *const unsupported_commands[] = {"trace", NULL};
 
 static const struct program program = {

@@ -29,7 +29,8 @@ bool cli_open_any_pool(const struct call *call, struct any_pool *pool, enum exit
     if (!call_open(call, &pool->client, code))
         return false;
     /* No pool takes such a key, so its error need not wait for the cluster. */
-    if (call->command != &command_ls && !key_is_valid(slice_borrow(call->words[0], strlen(call->words[0]))))
+    if (call->command != &command_ls && call->command != &command_du &&
+        !key_is_valid(slice_borrow(call->words[0], strlen(call->words[0]))))
         return true;
     const enum areg_error error = cli_find_object_pool(pool->client);
     pool->has_objects = !error;

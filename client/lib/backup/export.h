@@ -1,9 +1,10 @@
 /*
- * The variant of areg_export() that `areg-reconfig scrub` uses.
+ * What `areg-reconfig scrub` and `restore` need of export and import, beyond areg.h.
  */
 #ifndef CLIENT_LIB_BACKUP_EXPORT_H
 #define CLIENT_LIB_BACKUP_EXPORT_H
 
+#include "core/buffer.h"
 #include "core/error.h"
 
 #include <areg.h>
@@ -14,5 +15,7 @@
  */
 enum areg_error export_check(struct areg_client *client, const struct areg_export_options *options,
                              struct areg_backup_report *report) MUST_USE;
+/** Read only the header of an export. `*setup` is counted (client/backup/setup.h), and empty if the file has none. */
+enum areg_error export_read_setup(const char *path, struct slice *setup, struct areg_backup_report *report) MUST_USE;
 
 #endif

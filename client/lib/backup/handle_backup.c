@@ -56,16 +56,16 @@ static uint64_t draw_id(struct backup *backup)
     return id;
 }
 
-static void reveal(struct backup *backup, struct slice key, struct client_done *done)
+static void reveal(struct backup *backup, const char *pool, struct slice key, struct client_done *done)
 {
-    encryption_reveal(client_of(backup)->encryption, backup_new_pool(backup), key, done);
+    encryption_reveal(client_of(backup)->encryption, pool, key, done);
 }
 
-static bool seal(struct backup *backup, struct slice key, struct slice *value)
+static bool seal(struct backup *backup, const char *pool, struct slice key, struct slice *value)
 {
     struct slice plain = *value;
-    const enum areg_error error =
-        encryption_seal(client_of(backup)->encryption, backup_new_pool(backup), key, plain, value);
+    *value = (struct slice){0};
+    const enum areg_error error = encryption_seal(client_of(backup)->encryption, pool, key, plain, value);
     slice_unref(&plain);
     return !error || backup_fail(backup, error, "%s", encryption_sentence(error));
 }
@@ -160,7 +160,8 @@ enum areg_error handle_backup_end(struct handle_backup *own, struct areg_backup_
 {
     struct backup *backup = &own->backup;
     if (report) {
-        const size_t room_bytes = report->struct_bytes ? report->struct_bytes : sizeof *report;
+        const size_t room_bytes =
+            report->struct_bytes ? report->struct_bytes : offsetof(struct areg_backup_report, flags);
         backup->report.struct_bytes = report->struct_bytes;
         memcpy(report, &backup->report, u64_min(room_bytes, sizeof *report));
     }

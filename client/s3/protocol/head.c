@@ -85,16 +85,8 @@ enum s3_error head_add(struct head *head, struct field header)
 
 static enum s3_error take_bucket(struct slice name, char bucket[BUCKET_NAME_BYTES_MAX + 1])
 {
-    if (name.bytes < 3 || !text_copy(bucket, BUCKET_NAME_BYTES_MAX + 1, name))
-        return S3_BAD_BUCKET_NAME;
-    unsigned dot_count = 0;
-    for (size_t i = 0; i < name.bytes; i++)
-        dot_count += bucket[i] == '.';
-    const bool is_address = dot_count == 3 && strspn(bucket, "0123456789.") == name.bytes;
-    const bool is_dns = strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-") == name.bytes && isalnum(name.at[0]) &&
-                        isalnum(name.at[name.bytes - 1]) && !strstr(bucket, "..") && !strstr(bucket, ".-") &&
-                        !strstr(bucket, "-.");
-    return is_dns && !is_address ? S3_OK : S3_BAD_BUCKET_NAME;
+    return bucket_name_is_valid(name) && text_copy(bucket, BUCKET_NAME_BYTES_MAX + 1, name) ? S3_OK
+                                                                                            : S3_BAD_BUCKET_NAME;
 }
 
 enum s3_error path_split(const char *path, char bucket[BUCKET_NAME_BYTES_MAX + 1], const char **key)

@@ -6,9 +6,9 @@
 
 #include "client/s3/protocol/encoding.h"
 #include "client/s3/protocol/error.h"
+#include "core/bucket_record.h"
 
 enum {
-    BUCKET_NAME_BYTES_MAX = 63,
     URI_BYTES_MAX = 16 << 10,
     PARAMETER_COUNT_MAX = 64,
     HEADER_COUNT_MAX = 256,

@@ -7,6 +7,7 @@
 #include "core/text/utf8.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/allow_target.h"
+#include "reconfig/cli/print/grant_text.h"
 #include "reconfig/cli/print/print.h"
 
 #include <assert.h>
@@ -193,14 +194,6 @@ struct peer_row {
 };
 
 /* "app/", "tmp/" in pool "videos" */
-static void print_limits(FILE *to, const struct grant_limits *limits)
-{
-    allow_print_texts(to, limits->prefixes, limits->prefix_count);
-    if (limits->pool_count > 0)
-        fputs(limits->prefix_count > 0 ? " in pool " : "all registers in pool ", to);
-    allow_print_texts(to, limits->pools, limits->pool_count);
-}
-
 static void fill_row(const struct allow_record *record, struct peer_row *row)
 {
     snprintf(row->name, sizeof row->name, "%s", record->name);
@@ -210,7 +203,7 @@ static void fill_row(const struct allow_record *record, struct peer_row *row)
     FILE *to = record->grant.prefix_count > 0 ? fmemopen(row->prefixes, sizeof row->prefixes, "w") : NULL;
     if (to) {
         const struct grant_limits limits = grant_limits(&record->grant);
-        print_limits(to, &limits);
+        grant_print_limits(to, &limits);
         fclose(to);
     }
 }
@@ -267,25 +260,16 @@ static const char *outcome_of(const struct allow_record *old, const struct allow
     return grant_equal(&old->grant, &changed->grant) && strcmp(old->name, changed->name) == 0 ? "unchanged" : "updated";
 }
 
-static void print_grant(const struct allow_record *record)
-{
-    printf("%s, role %s", record->name, role_name(record->grant.role));
-    const struct grant_limits limits = grant_limits(&record->grant);
-    if (record->grant.role <= ROLE_WRITE)
-        fputs(limits.prefix_count > 0 ? ", prefix " : limits.pool_count > 0 ? ", " : ", all registers", stdout);
-    print_limits(stdout, &limits);
-}
-
 static void print_change(const struct allow_record *old, const struct allow_record *changed)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
     const char *outcome = outcome_of(old, changed);
     printf("%s: ", old && old->is_removed && changed->is_removed ? "already removed" : outcome);
-    print_grant(changed);
+    grant_print(stdout, changed);
     printf(", key %s", public_key_print(&changed->key, key));
     if (old && strcmp(outcome, "updated") == 0) {
         fputs(" (before: ", stdout);
-        print_grant(old);
+        grant_print(stdout, old);
         putchar(')');
     }
     puts(old && old->is_removed && !changed->is_removed ? " (it had been removed)" : "");

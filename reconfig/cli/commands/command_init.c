@@ -2,16 +2,19 @@
 #include "client/cli/s3_login.h"
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
+#include "core/cli/file.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/setup_files.h"
 #include "reconfig/plan/advise.h"
+#include "reconfig/run/allow_place.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define DIR_DEFAULT "areg-setup"
 #define SPREAD_FORMAT "areg-reconfig pool set %s --on all"
@@ -271,7 +274,7 @@ static enum exit_code create(const struct call *call, struct setup *setup, const
     enum areg_error error = setup_make(setup, wish, warning);
     if (error)
         return call_fail_error(call, error, "%s", warning);
-    error = setup_write(setup, output, dir, why);
+    error = setup_write(setup, output, dir, NULL, why);
     if (error)
         return call_fail(call, EXIT_CODE_ERROR, "%s; nothing was written", why);
     if (warning[0])
@@ -359,4 +362,129 @@ const struct command command_init = {
     .word_count_min = 1,
     .word_count_max = UINT_MAX,
     .run = run_init,
+};
+
+/* ---------------------------------------------------------------- init-host */
+
+/* A folder whose key may not be listed would only mislead, so it goes. */
+static enum exit_code list_key(struct admin *admin, const struct allow_record *record, const char *path)
+{
+    struct allow_place place = {.admin = admin};
+    const enum exit_code code =
+        allow_place_edit(&place, &(struct allow_edit){.kind = EDIT_ADD, .record = *record}, false);
+    allow_place_fini(&place);
+    if (code) {
+        file_remove_tree(path);
+        call_warn(admin->call, "the host's folder was not kept; repeat the command");
+    }
+    return code;
+}
+
+static void print_later_steps(const struct call *call, const struct setup *setup, char *path)
+{
+    const unsigned index = setup->cluster.host_count - 1;
+    const struct cluster_host *host = &setup->cluster.hosts[index];
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "id", host->id.text);
+        json_string(&json, "address", host->address);
+        json_text(&json, "directory", path);
+        json_end_document(&json);
+        return;
+    }
+    fputs("created ", stdout);
+    escape_print_message(stdout, path);
+    printf("%s. Next:\n", setup->is_open ? "" : ", and listed its key");
+    *strrchr(path, '/') = 0;
+    if (!setup->hosts[index].is_local)
+        print_copy(setup, index, path);
+    print_start(setup, index, path);
+    call_print(call, stdout, "  areg-reconfig host add %s@%s\n", host->id.text, host->address);
+}
+
+static enum exit_code write_later_host(struct admin *admin, const struct setup *setup, const char *parent)
+{
+    char dir[PATH_MAX];
+    char path[PATH_MAX];
+    char why[WHY_TEXT_BYTES];
+    struct allow_record record;
+    snprintf(dir, sizeof dir, "%s/%s", parent, setup->cluster.hosts[setup->cluster.host_count - 1].id.text);
+    (void)mkdir(parent, S_IRWXU); /* If that fails, the next step says why. */
+    const enum areg_error error = setup_write(setup, dir, path, &record, why);
+    if (error)
+        return call_fail_error(admin->call, error, "%s", why);
+    const enum exit_code code = setup->is_open ? EXIT_CODE_OK : list_key(admin, &record, path);
+    if (!code)
+        print_later_steps(admin->call, setup, path);
+    return code;
+}
+
+static enum exit_code prepare_later_host(struct admin *admin, const struct setup_wish *wish, struct setup *setup,
+                                         const struct cluster_view *view)
+{
+    char why[WHY_TEXT_BYTES];
+    setup->is_open = !admin->inquiry->port->is_secure;
+    memcpy(setup->cluster.name, admin->inquiry->cluster->name, sizeof setup->cluster.name);
+    if (setup_make_later(setup, wish, view->shards.map, why) != AREG_OK)
+        return call_fail_usage(admin->call, "%s", why);
+    const struct host_id *id = &setup->cluster.hosts[setup->cluster.host_count - 1].id;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        struct seed *seed = &setup->join[setup->join_count];
+        if (!host_is_there(host) || setup->join_count == HOST_COUNT_MAX)
+            continue;
+        if (host_id_equal(&host->id, id))
+            return call_fail(admin->call, EXIT_CODE_CONFLICT, "a host %s runs at %s; choose another id", id->text,
+                             host->address);
+        snprintf(seed->address, sizeof seed->address, "%s", host->address);
+        seed->has_key = !setup->is_open && host_key(host, &seed->key);
+        setup->join_count += setup->is_open || seed->has_key;
+    }
+    return setup->join_count > 0 ? EXIT_CODE_OK : admin_fail(admin, AREG_EUNAVAIL);
+}
+
+static enum exit_code run_init_host(struct call *call)
+{
+    struct admin *admin = call->own;
+    struct setup_wish wish = {0};
+    const char *parent = ".";
+    const struct flag flags[] = {
+        {"output", 'o', FLAG_TEXT, &parent, "DIR", "create the folder ID in DIR (default: the current directory)", 0,
+         0},
+        {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the host's data directory (default: /var/lib/areg/data)", 0, 0},
+        {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
+         "where it serves metrics, or none (default: 127.0.0.1:9600)", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (admin->pool_name)
+        return call_fail_usage(call, "--pool does not apply to this command");
+    wish.words = call->words;
+    struct setup *setup = calloc(1, sizeof *setup);
+    if (!setup)
+        return admin_fail(admin, AREG_ENOMEM);
+    struct cluster_view view;
+    code = admin_take_view(admin, VIEW_ALL_QUICK, &view);
+    if (!code)
+        code = prepare_later_host(admin, &wish, setup, &view);
+    if (!code)
+        code = write_later_host(admin, setup, parent);
+    view_drop(&view);
+    free(setup);
+    return code;
+}
+
+const struct command command_init_host = {
+    .name = "init-host",
+    .synopsis = "init-host [FLAG...] ID@ADDRESS[:PORT]",
+    .summary = "create the folder of one more host, and list its key",
+    .text =
+        "Create the folder ID with all that a later host needs, as init does for the first ones: its settings and,\n"
+        "in a secured cluster, a new key, which is added to the allow-list. Then print the commands that start the\n"
+        "host, and add it. ID may be that of a host whose machine is lost.",
+    .examples = "  areg-reconfig init-host s6@10.0.0.6 -o " DIR_DEFAULT "\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .timeout_ms = TIMEOUT_MS_QUICK,
+    .run = run_init_host,
 };

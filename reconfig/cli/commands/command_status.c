@@ -14,6 +14,7 @@
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/pool_text.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/cli/print/rebuild_text.h"
 #include "reconfig/cli/print/tombstone_text.h"
 #include "reconfig/run/cluster_status.h"
 #include "reconfig/run/stop_check.h"
@@ -204,6 +205,8 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     fputc('\n', to);
     pools_print(to, &status->next, call->flags.verbose);
     rebalancing_print(to, view);
+    if (!admin->pool_name)
+        rebuild_print(to, view);
     fputc('\n', to);
     findings_print_warnings(to, admin->inquiry->cluster, view);
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
@@ -326,6 +329,8 @@ static void print_json_status(const struct admin *admin, const struct cluster_st
     json_end_array(&json);
     print_map_json(&json, view);
     pools_print_json(&json, view);
+    if (!admin->pool_name)
+        rebuild_print_json(&json, "auto_rebuild", view);
     census_print_json(&json, view, &status->census);
     print_security_json(&json, status);
     next_step_write_json(&json, "next", admin->call, &status->next);

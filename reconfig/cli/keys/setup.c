@@ -254,10 +254,10 @@ static bool is_read_only(const char *path)
     return false;
 }
 
-static enum areg_error place_hosts(struct setup *setup, const char *metrics, char why[WHY_TEXT_BYTES])
+static enum areg_error place_hosts(struct setup *setup, unsigned first, const char *metrics, char why[WHY_TEXT_BYTES])
 {
     const struct cluster *cluster = &setup->cluster;
-    for (unsigned i = 0; i < cluster->host_count; i++) {
+    for (unsigned i = first; i < cluster->host_count; i++) {
         struct setup_host *host = &setup->hosts[i];
         unsigned rank = 0;
         for (unsigned j = 0; j < cluster->host_count; j++)
@@ -320,6 +320,16 @@ static enum areg_error add_gateway(struct setup *setup, char why[WHY_TEXT_BYTES]
 
 /* ---------------------------------------------------------------- the whole */
 
+/* A host would take a relative path from /etc/areg, which the admin does not mean. */
+static enum areg_error take_data(struct setup *setup, const char *data, char why[WHY_TEXT_BYTES])
+{
+    setup->data = data;
+    if (data && (data[0] != '/' || strlen(data) > PATH_MAX / 2))
+        return why_fail(why, AREG_EINVAL, "--data must be an absolute path of up to %d bytes, like /srv/areg",
+                        PATH_MAX / 2);
+    return AREG_OK;
+}
+
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
 {
     struct cluster *cluster = &setup->cluster;
@@ -327,21 +337,38 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
         return why_fail(why, AREG_EINVAL,
                         "--name must have 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit",
                         CLUSTER_NAME_BYTES_MAX);
-    /* A host would take a relative path from /etc/areg, which the admin does not mean. */
-    if (wish->data && (wish->data[0] != '/' || strlen(wish->data) > PATH_MAX / 2))
-        return why_fail(why, AREG_EINVAL, "--data must be an absolute path of up to %d bytes, like /srv/areg",
-                        PATH_MAX / 2);
+    if (take_data(setup, wish->data, why))
+        return AREG_EINVAL;
     snprintf(cluster->name, sizeof cluster->name, "%s", wish->name);
-    setup->data = wish->data;
     const char *code_text;
     struct code code;
     if (read_words(cluster, wish, &code_text, why) || choose_code(code_text, cluster->host_count, &code, why) ||
         add_pools(cluster, wish, code, why) ||
-        place_hosts(setup, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
+        place_hosts(setup, 0, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
         (wish->has_gateway && add_gateway(setup, why)))
         return AREG_EINVAL;
     const enum areg_error error = cluster_settle(cluster, why);
     if (error == AREG_ENOMEM)
         return why_fail(why, error, "out of memory");
     return error ? error : cluster_validate_addresses(cluster, why);
+}
+
+enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, const struct map *map,
+                                 char why[WHY_TEXT_BYTES])
+{
+    struct cluster *cluster = &setup->cluster;
+    const char *word = wish->words[0];
+    const size_t id_bytes = strcspn(word, "@");
+    if (!word[id_bytes] || strpbrk(word, ",="))
+        return why_fail(why, AREG_EINVAL, "give one host as ID@ADDRESS, like s6@10.0.0.6; not \"%.160s\"", word);
+    /* The host may take the place of a lost one with its id. */
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
+        if (strlen(host->id.text) == id_bytes && strncmp(host->id.text, word, id_bytes) == 0)
+            continue;
+        cluster->hosts[cluster->host_count].id = host->id;
+        memcpy(cluster->hosts[cluster->host_count++].address, host->address, sizeof host->address);
+    }
+    if (take_data(setup, wish->data, why) || add_hosts(cluster, word, why))
+        return AREG_EINVAL;
+    return place_hosts(setup, cluster->host_count - 1, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why);
 }

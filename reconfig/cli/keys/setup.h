@@ -5,7 +5,8 @@
 #ifndef RECONFIG_CLI_KEYS_SETUP_H
 #define RECONFIG_CLI_KEYS_SETUP_H
 
-#include "core/cluster.h"
+#include "core/access.h"
+#include "core/map.h"
 #include "core/text/why.h"
 
 /** The admin's name in the allow-list, and that of its folder. */
@@ -50,9 +51,16 @@ struct setup {
     const char *data;                        /* of the wish */
     bool has_gateway;
     struct setup_gateway gateway;
+    /* Only for a later host, which is the last one of `cluster`. That has only hosts then. */
+    struct seed join[HOST_COUNT_MAX]; /* the hosts that run */
+    unsigned join_count;
+    bool is_open; /* the cluster has no keys */
 };
 
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** The same for one more host, from one word and the cluster's map. The caller sets `join` and `is_open`. */
+enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, const struct map *map,
+                                 char why[WHY_TEXT_BYTES]) MUST_USE;
 
 #endif

@@ -60,6 +60,19 @@ static bool print_allow(FILE *to, const struct draft *draft, unsigned owner)
     return allow_file_print(to, draft->allow);
 }
 
+static void print_join(FILE *to, const struct setup *setup, unsigned owner)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    fputs("join = [\n", to);
+    for (const struct seed *seed = setup->join; seed < setup->join + setup->join_count; seed++)
+        fprintf(to, "    \"%s%s%s\"%s\n", seed->address, seed->has_key ? "/" : "",
+                seed->has_key ? public_key_print(&seed->key, key) : "",
+                seed + 1 < setup->join + setup->join_count ? "," : "");
+    fputs("];\nlisten = ", to);
+    conf_print_text(to, setup->cluster.hosts[owner].address);
+    fputs(";\n", to);
+}
+
 static bool print_host_settings(FILE *to, const struct draft *draft, unsigned owner)
 {
     const struct setup *setup = draft->setup;
@@ -72,10 +85,18 @@ static bool print_host_settings(FILE *to, const struct draft *draft, unsigned ow
     fprintf(to,
             "# Host %s of the cluster %s. Relative paths start from the folder of this file.\n"
             "# To check it, and to see all settings: aregd --check -c FILE\n"
-            "id = \"%s\";\ngenesis = \"" GENESIS_NAME "\";\ndata = ",
+            "id = \"%s\";\n",
             id, setup->cluster.name, id);
+    if (setup->join_count > 0)
+        print_join(to, setup, owner);
+    else
+        fputs("genesis = \"" GENESIS_NAME "\";\n", to);
+    fputs("data = ", to);
     conf_print_text(to, data);
-    fputs(";\nsecurity = { secret = \"" HOST_KEY_NAME "\"; allow = \"" ALLOW_NAME "\"; };\n", to);
+    fputs(";\n", to);
+    if (!setup->is_open)
+        fprintf(to, "security = { secret = \"" HOST_KEY_NAME "\"; %s};\n",
+                setup->join_count > 0 ? "" : "allow = \"" ALLOW_NAME "\"; ");
     if (host->metrics[0])
         fprintf(to, "metrics = { listen = \"%s\"; };\n", host->metrics);
     return true;
@@ -143,8 +164,8 @@ static const struct folder *folder_of(const struct draft *draft, unsigned owner)
 
 static const char *path_of(const struct draft *draft, unsigned owner, const char *name, char path[PATH_MAX])
 {
-    snprintf(path, PATH_MAX, "%.*s/%s/%s", PATH_MAX - INNER_PATH_BYTES / 2, draft->dir, draft->records[owner].name,
-             name);
+    snprintf(path, PATH_MAX, "%.*s/%s/%s", PATH_MAX - INNER_PATH_BYTES / 2, draft->dir,
+             draft->setup->join_count > 0 ? "." : draft->records[owner].name, name);
     return path;
 }
 
@@ -156,7 +177,7 @@ static enum areg_error write_key(struct draft *draft, unsigned owner, char why[W
     struct allow_record *record = &draft->records[owner];
     char path[PATH_MAX];
     snprintf(record->name, sizeof record->name, "%s", is_host ? cluster->hosts[owner].id.text : folder->name);
-    if (mkdir(path_of(draft, owner, "", path), S_IRWXU) != 0)
+    if (draft->setup->join_count == 0 && mkdir(path_of(draft, owner, "", path), S_IRWXU) != 0)
         return why_fail_io(why, "cannot create", path);
     struct key_pair pair;
     if (key_pair_generate(&pair, record->name) != AREG_OK)
@@ -217,6 +238,14 @@ static enum areg_error write_s3_user(const struct draft *draft, char why[WHY_TEX
     if (!file_close(to))
         return why_fail(why, AREG_ENOMEM, "out of memory");
     return secret_file_create(path_of(draft, admin, SETUP_ADMIN_VARIABLES, path), text, why);
+}
+
+/* It gets the cluster file and the allow-list from the other hosts. */
+static enum areg_error write_later_host(struct draft *draft, char why[WHY_TEXT_BYTES])
+{
+    const unsigned owner = draft->setup->cluster.host_count - 1;
+    const enum areg_error error = draft->setup->is_open ? AREG_OK : write_key(draft, owner, why);
+    return error ? error : write_public(draft, owner, &host_folder.files[0], why);
 }
 
 static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES])
@@ -309,7 +338,7 @@ static enum areg_error write_and_publish(struct draft *draft, const char *path, 
     snprintf(draft->dir, sizeof draft->dir, "%.*s.unfinished-XXXXXX", PATH_MAX - INNER_PATH_BYTES, path);
     if (!mkdtemp(draft->dir))
         return why_fail_io(why, "cannot create the directory", path);
-    enum areg_error error = write_draft(draft, why);
+    enum areg_error error = (draft->setup->join_count > 0 ? write_later_host : write_draft)(draft, why);
     if (!error && signals_take(signal_fd))
         error = why_fail(why, AREG_ECANCELED, "interrupted");
     if (!error)
@@ -319,7 +348,8 @@ static enum areg_error write_and_publish(struct draft *draft, const char *path, 
     return error;
 }
 
-enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX], char why[WHY_TEXT_BYTES])
+enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
+                            struct allow_record *later_key, char why[WHY_TEXT_BYTES])
 {
     enum areg_error error = find_place(dir, path, why);
     if (error)
@@ -337,6 +367,8 @@ enum areg_error setup_write(const struct setup *setup, const char *dir, char pat
     error = write_and_publish(draft, path, signal_fd, why);
     signals_close(signal_fd);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (later_key)
+        *later_key = draft->records[setup->cluster.host_count - 1];
     free(draft);
     return error;
 }

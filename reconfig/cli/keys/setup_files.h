@@ -10,6 +10,7 @@
 #ifndef RECONFIG_CLI_KEYS_SETUP_FILES_H
 #define RECONFIG_CLI_KEYS_SETUP_FILES_H
 
+#include "core/allow.h"
 #include "reconfig/cli/keys/setup.h"
 
 #include <limits.h>
@@ -21,9 +22,10 @@
 
 /**
  * Create `dir`, or replace it if it is empty. It appears whole or not at all: after an error, nothing is left. `path`
- * gets the absolute path. AREG_EIO, AREG_ENOMEM, AREG_ECANCELED (a signal has arrived).
+ * gets the absolute path. For a later host, `dir` is its own folder, and `*later_key` gets its record; else that is
+ * NULL. AREG_EIO, AREG_ENOMEM, AREG_ECANCELED (a signal has arrived).
  */
 enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
-                            char why[WHY_TEXT_BYTES]) MUST_USE;
+                            struct allow_record *later_key, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 #endif

@@ -155,6 +155,8 @@ static void print_advice(FILE *to, const struct cluster_view *view, const struct
     case REMEDY_RESUME:
     case REMEDY_RESCUE:
         print_preparation_and_command(to, view, &advice->command);
+        if (remedy->step == REMEDY_RESCUE && remedy->needs_force && !advice->continues_rescue)
+            fputs("  before that, save the shards that still serve: areg export --partial -o before-rescue.areg\n", to);
         if (advice->continues_rescue)
             fputs("  this completes the rescue that has begun; if its command still runs, wait for that instead\n", to);
         if (remedy->loses_values)

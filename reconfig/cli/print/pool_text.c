@@ -179,15 +179,29 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     fputc('\n', to);
 }
 
+static const char *print_estimate(double bytes, char text[UNITS_TEXT_BYTES])
+{
+    return units_print_bytes(bytes < (double)INT64_MAX ? (uint64_t)(bytes + 0.5) : INT64_MAX, text);
+}
+
+static void print_usage(FILE *to, const struct pool_summary *summary)
+{
+    const struct usage *usage = &summary->usage;
+    char values[UNITS_TEXT_BYTES];
+    char fragments[UNITS_TEXT_BYTES];
+    if (usage->key_count >= 0.5 || usage->value_bytes >= 0.5)
+        fprintf(to, "  holds: %.0f %s%s, %s; %s on all hosts\n", usage->key_count,
+                summary->pool.kind == POOL_OBJECTS ? "object" : "key", usage->key_count < 1.5 ? "" : "s",
+                print_estimate(usage->value_bytes, values), print_estimate(usage->fragment_bytes, fragments));
+}
+
 static void print_garbage(FILE *to, const struct pool_summary *summary)
 {
     const struct garbage *garbage = &summary->garbage;
     char bytes[UNITS_TEXT_BYTES];
     if (garbage->is_known)
-        fprintf(
-            to, "  garbage: %s; open uploads: %.0f\n",
-            units_print_bytes(garbage->bytes < (double)INT64_MAX ? (uint64_t)(garbage->bytes + 0.5) : INT64_MAX, bytes),
-            garbage->upload_count);
+        fprintf(to, "  garbage: %s; open uploads: %.0f\n", print_estimate(garbage->bytes, bytes),
+                garbage->upload_count);
     if (garbage->is_held)
         fprintf(to,
                 "  warning: collection is on hold since a rescue or a restore; when the recovery is complete, run: "
@@ -222,13 +236,15 @@ static void print_unready_pools(FILE *to, const struct map *map)
 static void print_pool_and_shards(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
 {
     const bool is_founded = shards_founded_map(&next->view->shards) != NULL;
+    const struct pool_summary summary = pool_summarize(next->view, first);
     if (!is_founded && (is_verbose || has_few_runs(next->view, first))) {
         print_runs(to, next, first, "");
+        print_usage(to, &summary);
         return;
     }
-    const struct pool_summary summary = pool_summarize(next->view, first);
     const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
     print_pool(to, next->view, first, &summary);
+    print_usage(to, &summary);
     print_garbage(to, &summary);
     if (is_verbose)
         print_runs(to, next, first, "  ");
@@ -332,6 +348,15 @@ static void print_pool_json(struct json_writer *json, const struct cluster_view 
         json_end_object(json);
     } else {
         json_null(json, "garbage");
+    }
+    if (summary.usage.is_known) {
+        json_begin_object(json, "usage");
+        json_fixed(json, "keys", summary.usage.key_count, 0);
+        json_fixed(json, "value_bytes", summary.usage.value_bytes, 0);
+        json_fixed(json, "fragment_bytes", summary.usage.fragment_bytes, 0);
+        json_end_object(json);
+    } else {
+        json_null(json, "usage");
     }
     json_end_object(json);
 }

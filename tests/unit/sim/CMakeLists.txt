@@ -2,12 +2,12 @@
 areg_unit_tests(LIBRARIES areg_sim)
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
         deadlines decisions expiry repair maps growth watching transactions listings emptied ceilings turns orders
-        handoffs)
+        handoffs rebuild instants)
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_found,--wrap=log_op_result)
 foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
-        objects listings backups turns orders ceilings handoffs)
+        objects listings backups instants turns orders ceilings handoffs)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()

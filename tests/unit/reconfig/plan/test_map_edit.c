@@ -1,5 +1,5 @@
 /* Edits of the map: how little moves, what it costs, and what is refused. */
-#include "reconfig/plan/map_edit.h"
+#include "client/placement/map_edit.h"
 
 #include "core/map_pools.h"
 #include "reconfig/plan/plan.h"

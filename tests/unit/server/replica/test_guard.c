@@ -67,6 +67,14 @@ static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
     }
 }
 
+static void only_a_key_that_may_write_pauses_writers(void **state)
+{
+    (void)state;
+    const struct request pause = {MESSAGE_WATCH, .hold = {1, .time_ms = 1}, .watch.shard_count = 1};
+    assert_int_equal(guard_judge(&(struct grant){.role = ROLE_READ}, NULL, &pause), DENIAL_ROLE);
+    assert_int_equal(guard_judge(&(struct grant){.role = ROLE_WRITE}, NULL, &pause), DENIAL_NONE);
+}
+
 static void prefixes_do_not_limit_requests_without_a_key(void **state)
 {
     (void)state;
@@ -144,6 +152,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_role_may_send_exactly_its_kinds),
         cmocka_unit_test(keys_and_listings_must_begin_with_one_of_the_prefixes),
+        cmocka_unit_test(only_a_key_that_may_write_pauses_writers),
         cmocka_unit_test(prefixes_do_not_limit_requests_without_a_key),
         cmocka_unit_test(a_key_reaches_only_its_pools_and_cannot_write_the_map),
         cmocka_unit_test(a_watch_cannot_reach_into_a_neighbouring_pool),

@@ -139,6 +139,50 @@ static void reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full(void
     key_holds_fini(&host.holds);
 }
 
+static void pauses(struct host *host, uint64_t id, uint32_t time_ms)
+{
+    const struct watch_request watch = {.shard_count = 2, .prefix = slice_borrow("a", 1), .shows_versions = true};
+    assert_true(admits(host, (struct request){MESSAGE_WATCH, .hold = {id, .time_ms = time_ms}, .watch = watch}));
+}
+
+static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_release(void **state)
+{
+    (void)state;
+    struct host host = {.key = "ab"};
+    pauses(&host, OLD, PAUSE_MS_MAX);
+    assert_false(claims(&host, RIVAL));
+    assert_true(reads(&host, (struct key_hold){0}) && puts_value(&host, RIVAL));
+    assert_true(admits(&host, (struct request){.kind = MESSAGE_CLAIM, .hold.passes = true}));
+    assert_false(admits(&host, (struct request){MESSAGE_CLAIM, .hold = {.passes = true, .waits_for_pause = true}}));
+    host.shard = 2;
+    assert_true(claims(&host, RIVAL));
+    host.shard = 1;
+    host.key[0] = 'b';
+    assert_true(claims(&host, RIVAL));
+    host.key[0] = 'a';
+    pauses(&host, YOUNG, 0);
+    assert_false(claims(&host, RIVAL));
+    pauses(&host, OLD, 0);
+    assert_true(claims(&host, RIVAL));
+    key_holds_fini(&host.holds);
+}
+
+static void no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time(void **state)
+{
+    (void)state;
+    enum { TOTAL_MS = 20 * PAUSE_MS_MAX };
+    struct host host = {.key = "a"};
+    unsigned denied_ms = 0;
+    for (unsigned run_ms = 0; host.now_ms < TOTAL_MS; host.now_ms++) {
+        pauses(&host, 100 + host.now_ms / 7, UINT32_MAX);
+        run_ms = claims(&host, RIVAL) ? 0 : run_ms + 1;
+        denied_ms += run_ms > 0;
+        assert_in_range(run_ms, 0, PAUSE_MS_MAX);
+    }
+    assert_in_range(denied_ms, TOTAL_MS / 4, TOTAL_MS / 2);
+    key_holds_fini(&host.holds);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +192,8 @@ int main(void)
         cmocka_unit_test(the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds),
         cmocka_unit_test(a_reader_that_asks_without_end_leaves_writers_half_of_the_time),
         cmocka_unit_test(reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full),
+        cmocka_unit_test(a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_release),
+        cmocka_unit_test(no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* A host's half of WATCH: listings, the ring, and held requests. */
 #include "core/random.h"
 #include "core/watch_page.h"
+#include "server/replica/engine.h"
 #include "server/replica/hints.h"
 #include "server/replica/watchers.h"
 #include "tests/unit/fixture/requests.h"
@@ -265,6 +266,22 @@ static void only_committed_entries_that_match_end_a_hold(void **state)
     assert_string_equal(ask(&prefix), "a=3");
 }
 
+/* Readers see a commit a moment before the writer publishes its hints. */
+static void the_reply_to_an_export_waits_for_the_hints_of_a_commit_that_has_begun(void **state)
+{
+    (void)state;
+    struct watch export = watch_of("a", 1);
+    export.request.watch.is_prompt = export.request.watch.shows_versions = true;
+    const uint32_t slot = memberships_find(&host.replica->memberships, 0, genesis[0].config.id)->slot;
+    ask(&export);
+    for (int is_committed = 0; is_committed <= 1; is_committed++) {
+        hint_feed_add_entry(&host.replica->hints, 0, slot, slice_borrow("a", 1), &(struct entry){.tag = {7, 1}});
+        assert_string_equal(ask(&export), NO_REPLY);
+        hint_feed_settle(&host.replica->hints, is_committed);
+        assert_string_equal(heard(&export), is_committed ? "a=7" : "");
+    }
+}
+
 static void repairs_and_moves_give_hints(void **state)
 {
     (void)state;
@@ -406,6 +423,7 @@ int main(void)
         TEST(a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request),
         TEST(no_damage_to_a_cursor_shows_a_key_of_another_watch),
         TEST(only_committed_entries_that_match_end_a_hold),
+        TEST(the_reply_to_an_export_waits_for_the_hints_of_a_commit_that_has_begun),
         TEST(repairs_and_moves_give_hints),
         TEST(a_watch_hears_of_each_step_of_a_change),
         TEST(the_ring_keeps_the_latest_keys_of_any_size_intact),

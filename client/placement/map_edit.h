@@ -9,8 +9,8 @@
  * change that the map already has is no error, so that a command can be repeated. The caller checks the form of names,
  * addresses and numbers.
  */
-#ifndef RECONFIG_PLAN_MAP_EDIT_H
-#define RECONFIG_PLAN_MAP_EDIT_H
+#ifndef CLIENT_PLACEMENT_MAP_EDIT_H
+#define CLIENT_PLACEMENT_MAP_EDIT_H
 
 #include "core/map.h"
 

@@ -1,9 +1,9 @@
-#include "reconfig/plan/map_edit.h"
+#include "client/placement/map_edit.h"
 
+#include "client/placement/placement.h"
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/text/suggest.h"
-#include "reconfig/plan/placement.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -14,8 +14,8 @@
  *   - Each host has its share of the first positions, from which reads fetch [client/dap/treas.c].
  *   - A host shares its shards with pseudo-random partners, so that many hosts help to rebuild it.
  */
-#ifndef RECONFIG_PLAN_PLACEMENT_H
-#define RECONFIG_PLAN_PLACEMENT_H
+#ifndef CLIENT_PLACEMENT_PLACEMENT_H
+#define CLIENT_PLACEMENT_PLACEMENT_H
 
 #include "core/config.h"
 

@@ -1,5 +1,5 @@
 /* Placement: shares, racks, and how little moves when hosts come, go and change. */
-#include "reconfig/plan/placement.h"
+#include "client/placement/placement.h"
 
 #include "tests/unit/seed.h"
 

@@ -1,4 +1,4 @@
-#include "reconfig/plan/placement.h"
+#include "client/placement/placement.h"
 
 #include "core/check.h"
 #include "core/key.h"

@@ -1,0 +1,312 @@
+/*
+ * Like the read of a transaction, this reads all keys, and then checks that none has changed:
+ *
+ *     read all keys --> CHECK: fetch the hints, and read the suspects --> none has changed: done
+ *                         ^                                      |
+ *                         +-- once few are left, in a PAUSE <----+
+ *
+ * A *suspect* is a key with a hint above its last read. It stays one until a read reaches the hint, because a write
+ * that one member has stored may complete at any time, without another hint. Only the check makes the result right. The
+ * pause just lets it succeed.
+ */
+#include "client/backup/instant.h"
+
+#include "client/backup/follower.h"
+#include "client/backup/logs.h"
+#include "core/array.h"
+#include "core/floor.h"
+#include "core/key.h"
+#include "core/minmax.h"
+#include "core/plant.h"
+#include "core/text/append.h"
+#include "core/time_units.h"
+
+#include <stdlib.h>
+
+enum {
+    TRY_COUNT_MAX = 16,
+    CATCH_UP_COUNT_MAX = 16,
+    QUICK_CHECK_MS = PAUSE_MS_MAX / 10, /* after a check of this length, the rest fits a pause */
+    REST_MS_MIN = 2 * PAUSE_MS_MAX,     /* hosts refuse an earlier pause */
+    NAMED_COUNT_MAX = 3,
+};
+
+struct instant {
+    struct backup *backup;
+    struct snapshot *snapshot;
+    struct reads *reads;
+    struct follower follower;
+    uint64_t change_count; /* of the follower, when the keys were last compared with the configurations */
+    struct snapshot_key **suspects;
+    size_t suspect_count;
+    size_t suspect_room;
+    /* What the last check has found changed. */
+    uint64_t changed_count;
+    const struct snapshot_key *changed[NAMED_COUNT_MAX];
+};
+
+/* ---------------------------------------------------------------- suspects */
+
+static bool is_readable(const struct snapshot_key *key)
+{
+    return key->error == AREG_OK || key->error == AREG_ENOTFOUND;
+}
+
+/* A floor tag is no point in time: an abandoned write from below the floor may still take effect. */
+static bool has_open_hint(const struct snapshot_key *key)
+{
+    return tag_compare(key->hint, key->version) > 0 || (key->has_value_hint && tag_is_floor(key->version));
+}
+
+static bool suspect(struct instant *instant, struct snapshot_key *key)
+{
+    if (key->is_suspect)
+        return true;
+    if (!array_grow((void **)&instant->suspects, instant->suspect_count, &instant->suspect_room, sizeof key))
+        return backup_fail_memory(instant->backup);
+    key->is_suspect = true;
+    instant->suspects[instant->suspect_count++] = key;
+    return true;
+}
+
+/* The export reads the head of each log that has inner registers, even if that head is unchanged. */
+static bool want_head(struct instant *instant, const struct snapshot_key *key)
+{
+    struct slice name;
+    struct inner inner;
+    struct snapshot_key *head =
+        inner_parse(snapshot_key_slice(key), &name, &inner) ? snapshot_find(instant->snapshot, name) : NULL;
+    return !head || head->state != SNAPSHOT_UNCHANGED || suspect(instant, head);
+}
+
+static bool take_hint(const struct watch_hint *hint, void *arg)
+{
+    struct instant *instant = arg;
+    if (!key_has_prefix(hint->key, instant->follower.prefix))
+        return true;
+    struct snapshot_key *key = snapshot_take(instant->snapshot, hint->key);
+    if (!key)
+        return false;
+    /* A member with a corrupt record may have had any version. */
+    const struct tag version = tag_is_zero(hint->tag) && !hint->is_tombstone ? TAG_ABOVE_ALL : hint->tag;
+    const bool is_news = tag_compare(version, key->hint) > 0;
+    key->hint = tag_max(key->hint, version);
+    key->has_value_hint |= !hint->is_tombstone;
+    key->config_index = (uint32_t)u64_max(key->config_index, hint->config_index);
+    if (!snapshot_key_is_known(key))
+        return want_head(instant, key) && suspect(instant, key);
+    return !(is_readable(key) ? has_open_hint(key) : is_news) || suspect(instant, key);
+}
+
+/* A compaction drops the tombstone of a deleted key, so no member has a hint of that deletion any more. */
+static bool suspect_vanished(struct instant *instant)
+{
+    const struct snapshot *snapshot = instant->snapshot;
+    if (instant->change_count == instant->follower.change_count || PLANTED(PLANT_EXPORT_MISSES_COMPACTION))
+        return true;
+    instant->change_count = instant->follower.change_count;
+    for (size_t i = 0; i < snapshot->count; i++) {
+        struct snapshot_key *key = snapshot->keys[i];
+        const bool is_missing = key->config_index < follower_config_index(&instant->follower, key->shard);
+        if (is_missing && snapshot_key_is_known(key) && !key->error && !suspect(instant, key))
+            return false;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+static bool keep_read(struct instant *instant, struct snapshot_key *key, const struct access *access)
+{
+    key->config_index = (uint32_t)u64_max(key->config_index, access->config_index);
+    return snapshot_store(instant->snapshot, key, access);
+}
+
+/* Of the records of one key, the last counts. */
+static bool recall_earlier(struct instant *instant, struct reader *earlier)
+{
+    const struct export_record *record = &earlier->record;
+    for (; earlier->has_record && backup_tick(instant->backup); reader_advance(earlier)) {
+        struct snapshot_key *key = snapshot_take(instant->snapshot, record->key);
+        if (!key)
+            return false;
+        const bool is_head = (record->flags & EXPORT_IN_LOG) && is_log_name(record->key);
+        const bool is_reusable = record->kind == EXPORT_SAME || (record->kind == EXPORT_PUT && record->ttl_ms == 0);
+        key->state = is_reusable && !is_head && !tag_is_floor(record->tag) ? SNAPSHOT_EARLIER : SNAPSHOT_UNREAD;
+        key->tag = key->version = record->tag;
+        key->is_decided = record->flags & EXPORT_DECIDED;
+    }
+    return !instant->backup->error;
+}
+
+static bool add_listed(struct instant *instant, const struct listed_key *listed)
+{
+    struct snapshot_key *key = snapshot_take(instant->snapshot, listed->key);
+    if (!key)
+        return false;
+    if (key->state == SNAPSHOT_EARLIER && tag_equal(key->tag, listed->tag) && listed->has_size &&
+        !listed->is_tombstone) {
+        key->state = SNAPSHOT_UNCHANGED;
+        key->value_bytes = listed->value_bytes;
+    } else {
+        reads_add(instant->reads, listed, true)->subject = key;
+    }
+    return true;
+}
+
+static bool read_all(struct instant *instant)
+{
+    struct backup *backup = instant->backup;
+    __attribute__((cleanup(listing_close))) struct listing listing = {0};
+    struct listed_key listed;
+    bool has_more = backup_list(backup, (struct listing_options){.prefix = instant->follower.prefix}, &listing);
+    for (;; reads_drop_first(instant->reads)) {
+        while (has_more && reads_have_room(instant->reads))
+            has_more = backup_next_key(backup, &listing, &listed) && add_listed(instant, &listed);
+        const struct read *read = reads_first(instant->reads);
+        if (!read || !keep_read(instant, read->subject, &read->access))
+            break;
+        backup->report.staged_count++;
+    }
+    for (size_t i = 0; i < instant->snapshot->count && !backup->error; i++)
+        want_head(instant, instant->snapshot->keys[i]);
+    return !backup->error;
+}
+
+static bool is_as_before(const struct snapshot_key *key, const struct access *access)
+{
+    if (!snapshot_key_is_known(key))
+        return false;
+    const bool is_unreadable = access->error && access->error != AREG_ENOTFOUND;
+    return is_unreadable ? !is_readable(key) : key->error == access->error && tag_equal(key->tag, access->tag);
+}
+
+static bool take_suspect(struct instant *instant, struct snapshot_key *key, const struct access *access)
+{
+    if (!is_as_before(key, access))
+        instant->changed[instant->changed_count++ % NAMED_COUNT_MAX] = key;
+    if (!keep_read(instant, key, access))
+        return false;
+    if (PLANTED(PLANT_EXPORT_FORGETS_HINT))
+        key->hint = TAG_ZERO;
+    key->is_suspect = is_readable(key) && has_open_hint(key);
+    return true;
+}
+
+static bool read_suspects(struct instant *instant)
+{
+    struct reads *reads = instant->reads;
+    size_t kept_count = 0;
+    instant->changed_count = 0;
+    for (size_t next = 0;; reads_drop_first(reads)) {
+        for (; next < instant->suspect_count && reads_have_room(reads); next++) {
+            struct snapshot_key *key = instant->suspects[next];
+            reads_add(reads, &(struct listed_key){.key = snapshot_key_slice(key)}, true)->subject = key;
+        }
+        const struct read *read = reads_first(reads);
+        struct snapshot_key *key = read ? read->subject : NULL;
+        if (!key || !take_suspect(instant, key, &read->access))
+            break;
+        if (key->is_suspect)
+            instant->suspects[kept_count++] = key;
+    }
+    instant->suspect_count = kept_count;
+    return !instant->backup->error;
+}
+
+/* ---------------------------------------------------------------- finding the instant */
+
+/* Returns whether the snapshot is the pool's state at the beginning of this call. */
+static bool check(struct instant *instant, struct key_hold pause)
+{
+    return follower_fetch(&instant->follower, pause) && suspect_vanished(instant) && read_suspects(instant) &&
+           (instant->changed_count == 0 || (pause.id && PLANTED(PLANT_EXPORT_TRUSTS_PAUSE)));
+}
+
+/* The listings of the hosts, and the bulk of the changes, must not cost writers any time. */
+static bool check_without_pause(struct instant *instant)
+{
+    struct port *port = instant->backup->port;
+    uint64_t last_count = UINT64_MAX;
+    for (unsigned i = 0; i < CATCH_UP_COUNT_MAX && !instant->backup->error; i++) {
+        const uint64_t begin_ns = port_now_ns(port);
+        if (check(instant, (struct key_hold){0}))
+            return true;
+        const bool is_quick = port_now_ns(port) - begin_ns < (uint64_t)QUICK_CHECK_MS * MS;
+        if (!instant->follower.is_reader && (is_quick || instant->changed_count >= last_count))
+            break;
+        last_count = instant->changed_count;
+    }
+    return false;
+}
+
+static bool check_in_pause(struct instant *instant)
+{
+    struct backup *backup = instant->backup;
+    const struct key_hold pause = {.id = backup->driver->draw_id(backup), .time_ms = PAUSE_MS_MAX};
+    const uint64_t begin_ns = port_now_ns(backup->port);
+    const uint64_t end_ns = begin_ns + (uint64_t)PAUSE_MS_MAX * MS;
+    bool is_found = false;
+    while (!is_found && !backup->error && port_now_ns(backup->port) < end_ns)
+        is_found = check(instant, pause);
+    if (backup->error || !follower_end_pause(&instant->follower, pause.id))
+        return false;
+    const uint64_t pause_ms = (u64_min(port_now_ns(backup->port), end_ns) - begin_ns + MS - 1) / MS;
+    backup->report.pause_ms = u64_max(backup->report.pause_ms, pause_ms);
+    return is_found;
+}
+
+static bool fail_busy(struct instant *instant)
+{
+    char names[NAMED_COUNT_MAX * (KEY_TEXT_BYTES + 2)] = "";
+    char text[KEY_TEXT_BYTES];
+    for (unsigned i = 0; i < u64_min(instant->changed_count, NAMED_COUNT_MAX); i++)
+        text_append(names, sizeof names, "%s%.60s", i > 0 ? ", " : "",
+                    key_print(snapshot_key_slice(instant->changed[i]), text));
+    return backup_fail(instant->backup, AREG_ESTALE, "found no instant, because keys such as %s keep changing; %s",
+                       names,
+                       instant->follower.is_reader ? "a reader's key cannot pause writers, so use a key that may write"
+                                                   : "repeat the export near the hosts, or at a quieter time");
+}
+
+static bool find_instant(struct instant *instant)
+{
+    struct backup *backup = instant->backup;
+    for (unsigned try_count = 1; backup_tick(backup); try_count++) {
+        if (check_without_pause(instant) || (!instant->follower.is_reader && !backup->error && check_in_pause(instant)))
+            return true;
+        if (try_count == TRY_COUNT_MAX && !backup->error)
+            return fail_busy(instant);
+        const uint64_t rest_ms = REST_MS_MIN + backup->driver->draw_id(backup) % PAUSE_MS_MAX;
+        const uint64_t until_ns = port_now_ns(backup->port) + rest_ms * MS;
+        while (port_now_ns(backup->port) < until_ns && backup_wait(backup))
+            continue;
+    }
+    return false;
+}
+
+static void instant_fini(struct instant *instant)
+{
+    reads_fini(instant->reads);
+    follower_close(&instant->follower);
+    free((void *)instant->suspects);
+}
+
+bool instant_take(struct snapshot *snapshot, const struct instant_request *request)
+{
+    struct backup *backup = snapshot->backup;
+    __attribute__((cleanup(instant_fini))) struct instant instant = {
+        .backup = backup,
+        .snapshot = snapshot,
+        .reads = request->reads,
+        .follower = {.backup = backup, .prefix = request->prefix, .each = take_hint, .arg = &instant}};
+    if (!follower_open(&instant.follower) || !instant.follower.is_transactional)
+        return !backup->error;
+    if (!snapshot->spool->reset(snapshot->spool) || !recall_earlier(&instant, request->earlier) ||
+        !read_all(&instant) || !find_instant(&instant))
+        return false;
+    snapshot_sort(snapshot);
+    backup->snapshot = snapshot;
+    backup->report.instant_count++;
+    return true;
+}

@@ -1,0 +1,1 @@
+areg_folder(LIBRARIES areg_core_text)

@@ -1,0 +1,71 @@
+/* areg-reconfig auto-rebuild: shows and sets the time after which hosts remove a host that is down. */
+#include "client/health/rebuild.h"
+#include "core/map_pools.h"
+#include "core/text/json_writer.h"
+#include "core/text/units.h"
+#include "core/time_units.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/run/auto_rebuild.h"
+#include "reconfig/run/map_access.h"
+
+#include <string.h>
+
+enum { AFTER_S_MAX = 30 * 24 * 3600 };
+
+static enum exit_code set_time(struct admin *admin, const char *word, uint32_t *after_s)
+{
+    uint64_t after_ns = 0;
+    if (strcmp(word, "off") != 0 && (units_parse_duration(word, &after_ns) != AREG_OK ||
+                                     after_ns < REBUILD_AFTER_S_MIN * SECOND || after_ns > AFTER_S_MAX * SECOND))
+        return call_fail_usage(admin->call, "give \"off\", or a time from 10s to 720h, like 30m; not \"%s\"", word);
+    *after_s = (uint32_t)(after_ns / SECOND);
+    return auto_rebuild_set(admin, *after_s);
+}
+
+static enum exit_code read_time(struct admin *admin, uint32_t *after_s)
+{
+    struct map *map = NULL;
+    const enum exit_code code = admin_read_map(admin, &map);
+    *after_s = code ? 0 : map_rebuild_after_s(map);
+    map_unref(map);
+    return code;
+}
+
+static enum exit_code run_auto_rebuild(struct call *call)
+{
+    struct admin *admin = call->own;
+    char time[UNITS_TEXT_BYTES];
+    uint32_t after_s = 0;
+    enum exit_code code;
+    if (!call_parse(call, NULL, &code))
+        return code;
+    if (admin->pool_name)
+        return call_fail_usage(call, "--pool does not apply to this command");
+    code = call->word_count > 0 ? set_time(admin, call->words[0], &after_s) : read_time(admin, &after_s);
+    if (!code && call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_uint(&json, "after_s", after_s);
+        json_end_document(&json);
+    } else if (!code) {
+        printf("automatic rebuild: %s%s\n", after_s ? "on, after " : "off",
+               after_s ? units_print_age(after_s, time) : "");
+    }
+    return code;
+}
+
+const struct command command_auto_rebuild = {
+    .name = "auto-rebuild",
+    .synopsis = "auto-rebuild [FLAG...] [TIME|off]",
+    .summary = "let hosts remove a host that has been down for a time",
+    .text =
+        "After a host has been down for TIME, the other hosts remove it, as \"host remove\" does, and rebuild its\n"
+        "data. Choose a TIME well above that of a reboot. Without a word, show the setting (default: off).\n\n"
+        "Nothing moves if a host would become more than 90 % full, or a pool would have too few hosts. Nor if the\n"
+        "loss looks like an outage: several hosts and more than a quarter of all, or a whole rack. \"status\" then\n"
+        "names the reason. \"pause\" stops automatic rebuilds, too.",
+    .examples = "  areg-reconfig auto-rebuild 30m\n"
+                "  areg-reconfig auto-rebuild off\n",
+    .word_count_max = 1,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_auto_rebuild,
+};

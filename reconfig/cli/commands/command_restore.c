@@ -1,0 +1,239 @@
+/* areg-reconfig restore: fills a new cluster from a chain of exports, with its pools and its allow-list. */
+#include "client/cli/backup_display.h"
+#include "client/cli/backup_folder.h"
+#include "client/lib/backup/export.h"
+#include "core/text/escape.h"
+#include "core/text/units.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/print/grant_text.h"
+#include "reconfig/run/restore.h"
+
+#include <stdlib.h>
+
+struct job {
+    struct call *call;
+    struct backup_files files;
+    struct cluster_setup setup;
+    struct restore restore;
+};
+
+/* ---------------------------------------------------------------- the files */
+
+/* With the admin's client, import the file; without, check it. */
+static enum areg_error read_file(struct job *job, const char *path, struct areg_client *client,
+                                 struct areg_backup_report *report)
+{
+    struct backup_display display = backup_display_begin(job->call, client, path);
+    const struct areg_import_options options = {
+        .progress = backup_display_progress, .problem = client ? backup_display_problem : NULL, .arg = &display};
+    *report = (struct areg_backup_report){.struct_bytes = sizeof *report};
+    const enum areg_error error =
+        client ? areg_import(client, path, &options, report) : areg_import_check(path, &options, report);
+    backup_display_end(&display, report, error);
+    return error;
+}
+
+static enum exit_code check_chain(struct job *job)
+{
+    struct areg_backup_report report = {0};
+    char line[BACKUP_SUMMARY_BYTES];
+    for (size_t i = 0; i < job->files.count; i++) {
+        const char *path = job->files.paths[i];
+        const uint64_t last_id = report.id;
+        const enum areg_error error = read_file(job, path, NULL, &report);
+        backup_display_pass_signal(error);
+        if (error)
+            return call_fail_error(job->call, error, "%s; nothing was changed%s", report.detail,
+                                   error == AREG_ECORRUPT ? ". Use an intact copy, or the files before it" : "");
+        if (report.since_id != last_id)
+            return call_fail(job->call, EXIT_CODE_CONFLICT,
+                             "%s does not follow %s; nothing was changed. Give the full export, and then each "
+                             "incremental one",
+                             path, i > 0 ? job->files.paths[i - 1] : "a full export");
+        escape_print_message(stdout, path);
+        printf(": %s\n", backup_summary(&report, line));
+    }
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code read_setup(struct job *job)
+{
+    const char *path = job->files.paths[job->files.count - 1];
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    struct slice encoded;
+    enum areg_error error = export_read_setup(path, &encoded, &report);
+    if (error)
+        return call_fail_error(job->call, error, "%s", report.detail);
+    if (encoded.bytes == 0)
+        return call_fail(job->call, EXIT_CODE_NOT_FOUND,
+                         "%s has no set-up: that needs an export of everything, with an admin's key, since release "
+                         "0.3.0. Create the pools and keys by hand, and use \"areg import\"",
+                         path);
+    error = setup_decode(encoded, &job->setup);
+    slice_unref(&encoded);
+    return error ? call_fail_error(job->call, error == AREG_EINVAL ? AREG_EVERSION : error,
+                                   "cannot read the set-up in %s; use a later release of areg", path)
+                 : EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- the plan */
+
+static void print_pool(const struct restored_pool *pool)
+{
+    static const char *const verbs[] = {"keep", "create", "change"};
+    const struct pool *wanted = &pool->wanted;
+    char code[CODE_TEXT_BYTES];
+    if (pool->step == POOL_STEP_MERGE) {
+        printf("  %-8s %s (%s) is not in this cluster file; its keys go to the pool of their prefix\n",
+               "warning:", wanted->name, pool_kind_name(wanted->kind));
+        return;
+    }
+    printf("  %-8s %s: %s, %s, %u shard%s", verbs[pool->step], wanted->name, pool_kind_name(wanted->kind),
+           code_print(wanted->code, code), wanted->shard_count, wanted->shard_count == 1 ? "" : "s");
+    if (!code_equal(wanted->code, pool->former->code))
+        printf("; it was %s, which needs more hosts", code_print(pool->former->code, code));
+    puts(code_tolerance(wanted->code) == 0 ? "; it tolerates no failure" : "");
+}
+
+static void print_key(const struct allow_record *record, enum key_step step)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    const bool is_refused = step == KEY_STEP_REMOVED || (record->is_removed && step != KEY_STEP_IN_USE);
+    printf("  %-8s %.16s  ",
+           is_refused               ? "refuse"
+           : step == KEY_STEP_STORE ? "admit"
+                                    : "keep",
+           public_key_print(&record->key, key));
+    grant_print(stdout, record);
+    if (step == KEY_STEP_IN_USE)
+        printf("; warning: the export %s it, but it is in use here",
+               record->is_removed ? "has removed" : "has changed");
+    puts(step == KEY_STEP_REMOVED ? "; this cluster has removed it" : "");
+}
+
+static void print_plan(const struct restore *restore)
+{
+    const struct cluster_setup *setup = restore->setup;
+    char time[UNITS_TEXT_BYTES];
+    puts("pools:");
+    for (unsigned i = 0; i < setup->pool_count; i++)
+        print_pool(&restore->pools[i]);
+    if (restore->key_steps)
+        puts("keys:");
+    for (unsigned i = 0; restore->key_steps && i < setup->list->record_count; i++)
+        print_key(&setup->list->records[i], restore->key_steps[i]);
+    if (setup->list && !restore->is_secure)
+        puts("warning: the export has an allow-list, but this command has no key, so it restores none");
+    if (setup->rebuild_after_s > 0)
+        printf("automatic rebuild: on, after %s\n", units_print_age(setup->rebuild_after_s, time));
+    if (restore->has_data)
+        puts("warning: this cluster has data; keys that are in the export will be overwritten or deleted");
+    fflush(stdout);
+}
+
+/* ---------------------------------------------------------------- carrying it out */
+
+/* A key that is skipped must not keep all applications out, so `*skipped` gets that error, and the restore goes on. */
+static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
+{
+    const struct admin *admin = job->call->own;
+    struct areg_backup_report report;
+    char line[BACKUP_SUMMARY_BYTES];
+    for (size_t i = 0; i < job->files.count; i++) {
+        const enum areg_error error = read_file(job, job->files.paths[i], admin->client, &report);
+        if (!backup_has_reached_end(&report, error)) {
+            const enum exit_code code =
+                call_fail_error(job->call, error, "%s; the restore is incomplete%s", report.detail,
+                                backup_is_worth_repeating(error) ? ". To continue, repeat the command" : "");
+            backup_display_pass_signal(error);
+            return code;
+        }
+        call_say(job->call, "imported %s", backup_summary(&report, line));
+        if (error)
+            *skipped = call_fail_error(job->call, error, "%s", report.detail);
+    }
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code carry_out(struct job *job)
+{
+    enum exit_code skipped = EXIT_CODE_OK;
+    enum exit_code code = restore_pools(&job->restore);
+    if (!code)
+        code = import_chain(job, &skipped);
+    if (!code)
+        code = restore_finish(&job->restore);
+    if (!code)
+        printf("restored: the pools, %s%s\n", job->restore.key_steps ? "the allow-list, and " : "and ",
+               skipped ? "the data except for the keys that are named above" : "the data");
+    return code ? code : skipped;
+}
+
+static enum exit_code plan_and_restore(struct job *job, bool is_confirmed)
+{
+    struct call *call = job->call;
+    char why[WHY_TEXT_BYTES];
+    const enum areg_error error = backup_files_of_words(&job->files, call->words, call->word_count, why);
+    enum exit_code code = error ? call_fail_error(call, error, "%s", why) : read_setup(job);
+    if (!code)
+        code = restore_plan(&job->restore);
+    if (!code)
+        code = check_chain(job);
+    if (code)
+        return code;
+    print_plan(&job->restore);
+    return is_confirmed ? carry_out(job)
+                        : call_fail(call, EXIT_CODE_REFUSED, "nothing was changed; to carry out this plan, add --yes");
+}
+
+static enum exit_code run_restore(struct call *call)
+{
+    struct admin *admin = call->own;
+    bool is_confirmed = false;
+    const char *code_text = NULL;
+    struct code small_code = {0};
+    const struct flag flags[] = {
+        {"yes", 0, FLAG_SWITCH, &is_confirmed, NULL, "carry out the plan, and admit its keys", 0, 0},
+        {"code", 0, FLAG_TEXT, &code_text, "CODE",
+         "for pools whose code needs more hosts (default: a smaller one of its kind)", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (call->flags.json || admin->pool_name)
+        return call_fail_usage(call, "%s does not apply to this command", call->flags.json ? "--json" : "--pool");
+    if (code_text && code_parse(code_text, &small_code) != AREG_OK)
+        return call_fail_usage(call, "\"%s\" is not a code, like ec:2+1 or repl:3", code_text);
+    struct job *job = calloc(1, sizeof *job);
+    if (!job)
+        return admin_fail(admin, AREG_ENOMEM);
+    job->call = call;
+    job->restore = (struct restore){.admin = admin, .setup = &job->setup, .small_code = small_code};
+    code = plan_and_restore(job, is_confirmed);
+    restore_fini(&job->restore);
+    setup_fini(&job->setup);
+    backup_files_fini(&job->files);
+    free(job);
+    return code;
+}
+
+const struct command command_restore = {
+    .name = "restore",
+    .synopsis = "restore [FLAG...] FILE...|FOLDER",
+    .summary = "fill a new cluster from exports: pools, data and keys",
+    .text =
+        "Give a new cluster the pools, the data and the allow-list of an admin's export. Name the full export and\n"
+        "each incremental one, or a FOLDER of \"areg backup\" for its newest chain. The set-up is that of the last "
+        "file.\n\n"
+        "Without --yes, it only checks the files, and shows the pools and whom it will admit. An export is not\n"
+        "signed, so read that list. Keys that the export has removed are refused, unless this command or a running\n"
+        "host uses them. Keys are admitted last. To continue an interrupted restore, repeat the command.\n\n"
+        "Exit code: 0 done, 3 the export has no set-up, 5 the files are no chain, 9 --yes is missing; else as for\n"
+        "\"areg import\".",
+    .examples = "  areg-reconfig restore /var/lib/areg-backup\n"
+                "  areg-reconfig restore sunday.areg monday.areg --yes\n",
+    .word_count_min = 1,
+    .word_count_max = BACKUP_CHAIN_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_restore,
+};

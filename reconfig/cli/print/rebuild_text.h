@@ -1,0 +1,14 @@
+/* What `status` shows of the automatic rebuild. */
+#ifndef RECONFIG_CLI_PRINT_REBUILD_TEXT_H
+#define RECONFIG_CLI_PRINT_REBUILD_TEXT_H
+
+#include "client/health/view.h"
+#include "core/text/json_writer.h"
+
+#include <stdio.h>
+
+/** Nothing if it is off, and has done nothing. */
+void rebuild_print(FILE *to, const struct cluster_view *view);
+void rebuild_print_json(struct json_writer *json, const char *name, const struct cluster_view *view);
+
+#endif

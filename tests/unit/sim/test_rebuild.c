@@ -1,0 +1,154 @@
+/* The automatic rebuild: the real rounds of a member of the map's shard, on a simulated cluster. */
+#include "calm.h"
+#include "client/health/rebuild.h"
+#include "reconfig/run/auto_rebuild.h"
+#include "sim/port.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { HOST_COUNT = 8, KEY_COUNT = 4, AFTER_S = 60, ROUND_S = 5, VICTIM = HOST_COUNT - 1 };
+
+static struct calm calm;
+static struct rebuild_watch watch;
+static char news[REBUILD_WHY_BYTES];
+
+struct process {
+    struct sim_port port;
+    struct inquiry inquiry;
+};
+
+static void open_process(struct process *process)
+{
+    sim_port_open(&process->port, calm.sim, calm.sim->options.client_count);
+    process->inquiry = (struct inquiry){.port = &process->port.port, .timeout_ns = SECOND, .answer_ns_max = SECOND};
+}
+
+static void close_process(struct process *process)
+{
+    inquiry_fini(&process->inquiry);
+    sim_port_close(&process->port);
+}
+
+static void set_time(uint32_t after_s)
+{
+    static struct process process;
+    struct admin admin = {.inquiry = &process.inquiry, .console = &silent_console};
+    open_process(&process);
+    assert_int_equal(auto_rebuild_set(&admin, after_s), EXIT_CODE_OK);
+    close_process(&process);
+}
+
+/* Returns whether a host was removed. */
+static bool removes_within(unsigned seconds)
+{
+    static struct process process;
+    const uint64_t end_ns = calm.sim->now_ns + seconds * SECOND;
+    const uint64_t serial = calm.sim->maps.latest->serial;
+    while (calm.sim->now_ns < end_ns && calm.sim->maps.latest->serial == serial) {
+        struct cluster_view view;
+        open_process(&process);
+        assert_true(inquiry_open(&process.inquiry));
+        inquiry_update_map(&process.inquiry);
+        assert_int_equal(view_take(&process.inquiry, VIEW_MEMBERS, &view), AREG_OK);
+        hosts_take_facts(view.hosts, view.host_count);
+        rebuild_step(&watch, &process.inquiry, &view, news);
+        view_drop(&view);
+        close_process(&process);
+        calm_idle(&calm, ROUND_S * SECOND);
+    }
+    assert_string_equal(calm.report.why, "");
+    return calm.sim->maps.latest->serial != serial;
+}
+
+static void use_keys(enum client_op_kind kind)
+{
+    const struct sim_pool_record *record = &calm.sim->maps.pools[0];
+    for (uint32_t i = 0; i < KEY_COUNT; i++)
+        assert_int_equal(calm_do(&calm, 0, kind, record->key_first + i, 3000)->error, AREG_OK);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    const struct pool pool = {.name = "wide", .code = code_plain(7, 1), .delta = 1, .shard_count = KEY_COUNT};
+    calm_init(&calm, &(struct calm_options){.code = "repl:7",
+                                            .host_count = HOST_COUNT,
+                                            .reconfigurer_count = 1,
+                                            .editor_count = 1,
+                                            .quota_bytes = UINT64_C(1) << 30});
+    assert_int_equal(editors_run(calm.sim, &(struct sim_edit){.kind = EDIT_CREATE_POOL, .pool = pool}), AREG_OK);
+    pools_use(calm.sim, 0, pool.name);
+    while (calm.sim->clients[0].binding.is_finding)
+        calm_idle(&calm, MS);
+    use_keys(CLIENT_PUT);
+    set_time(AFTER_S);
+    watch = (struct rebuild_watch){0};
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    use_keys(CLIENT_GET);
+    calm_fini(&calm);
+    return 0;
+}
+
+static void assert_removal_after_the_whole_time(void)
+{
+    assert_false(removes_within(AFTER_S - ROUND_S));
+    assert_true(removes_within(4 * ROUND_S));
+    assert_non_null(strstr(news, "automatic rebuild: down for"));
+    calm.sim->hosts[VICTIM].is_lost = true;
+    editors_await_hosts(calm.sim);
+    assert_int_equal(calm.sim->maps.latest->host_count, HOST_COUNT - 1);
+}
+
+static void a_host_is_removed_only_after_it_was_down_for_the_whole_time(void **state)
+{
+    (void)state;
+    calm_crash_host(&calm, VICTIM);
+    assert_false(removes_within(AFTER_S - ROUND_S));
+    calm_start_host(&calm, VICTIM);
+    assert_false(removes_within(2 * ROUND_S));
+    calm_crash_host(&calm, VICTIM);
+    assert_removal_after_the_whole_time();
+}
+
+static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **state)
+{
+    (void)state;
+    for (uint32_t i = VICTIM - 2; i <= VICTIM; i++)
+        calm_crash_host(&calm, i);
+    assert_false(removes_within(2 * AFTER_S));
+    calm_start_host(&calm, VICTIM - 2);
+    calm_start_host(&calm, VICTIM - 1);
+    assert_removal_after_the_whole_time();
+}
+
+static void nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts(void **state)
+{
+    (void)state;
+    calm_crash_host(&calm, VICTIM - 1);
+    calm_crash_host(&calm, VICTIM);
+    assert_false(removes_within(AFTER_S + 4 * ROUND_S));
+    assert_non_null(strstr(news, "repl:7 needs 7 hosts"));
+    calm_start_host(&calm, VICTIM - 1);
+    set_time(0);
+    assert_false(removes_within(2 * AFTER_S));
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+    const struct CMUnitTest tests[] = {
+        TEST(a_host_is_removed_only_after_it_was_down_for_the_whole_time),
+        TEST(nothing_moves_in_an_outage_and_then_the_time_begins_anew),
+        TEST(nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
