@@ -175,6 +175,21 @@ groups:
             The other hosts lack {{ $value | humanize1024 }}B for its data. Add a host, or delete registers.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#shortfall
 
+      - alert: AregHostRemoved
+        expr: |
+          time() - max by (cluster) (
+            areg_cluster_auto_rebuild_timestamp_seconds > 0
+            and on (job, instance) instance:areg_cluster_members_up:best
+          ) < 24 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has removed a host that was down
+          description: >-
+            The other hosts began to rebuild its data {{ $value | humanizeDuration }} ago. "areg-reconfig status" names
+            the host; repair it, and add it again.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#removed
+
       - alert: AregChangeUnfinished
         expr: |
           sum by (cluster, pool) (pool:areg_cluster_pool_changes:max{state=~"idle|paused"}) > 0
@@ -473,6 +488,20 @@ groups:
             It uses {{ $value | humanizePercentage }} of its limit, at which it takes no new connections. Raise
             LimitNOFILE, or look for clients that leak connections.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#descriptors
+
+  # The node exporter of the machine that makes the backups shows this metric.
+  - name: areg-backup
+    rules:
+      # It also fires for a week after that machine has gone silent.
+      - alert: AregBackupTooOld
+        expr: time() - max_over_time(areg_backup_last_success_timestamp_seconds[1w]) > 30 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup on {{ $labels.instance }} is too old
+          description: >-
+            No export that began in the last 30 hours is complete. See "journalctl -u areg-backup" on that machine.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#backup-old
 
   - name: areg-s3
     rules:

@@ -23,3 +23,9 @@ scrape_configs:
       - labels:
           cluster: first
         targets: []  # the --metrics of each S3 gateway, for example "10.0.0.1:9680"
+
+  - job_name: node
+    static_configs:
+      - labels:
+          cluster: first
+        targets: []  # the node exporter of the machine that runs areg-backup, for example "10.0.0.9:9100"

@@ -99,6 +99,12 @@ for unit in "$prefix"/lib/systemd/system/{aregd,areg-s3}.service; do
             fail "$unit is not hardened: $(cat "$work/security.txt")"
     fi
 done
+for unit in "$prefix"/lib/systemd/system/areg-backup.{service,timer}; do
+    [[ -f $unit ]] || fail "$unit is missing"
+    if command -v systemd-analyze >/dev/null; then
+        systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"
+    fi
+done
 
 # A unit forbids writable code, unless the loader must write to the code of ISA-L.
 echo '__asm__(".text; .balign 8; .quad puts");' >"$work/relocated.c"

@@ -198,6 +198,12 @@ class Logic(unittest.TestCase):
             story.add(MINUTE, view(), s5=view() | {"process_start_time_seconds{}": minute * MINUTE})
         story.raises("AregHostRestarting warning s5")
 
+    def test_an_automatic_rebuild_raises_a_warning(self) -> None:
+        name = "areg_cluster_auto_rebuild_timestamp_seconds{}"
+        story = Story(MINUTE).add(2 * MINUTE, view() | {name: 0})
+        story.raises()
+        story.add(2 * MINUTE, view() | {name: 2 * MINUTE}).raises("AregHostRemoved warning")
+
     def test_a_gateway_raises_one_alert_for_failures_and_none_for_refusals(self) -> None:
         def story(status: int, cluster_up: int = 1, up: int = 1) -> Story:
             story = Story(MINUTE).add(15 * MINUTE, view())
@@ -246,6 +252,7 @@ class Files(unittest.TestCase):
         known |= set(re.findall(r"- record: (\S+)", RULES))
         known.add("areg_cluster_member_problem")  # A healthy cluster has none.
         known |= {"areg_s3_cluster_up", "areg_s3_requests_total"}  # test_s3_lab.py checks these.
+        known.add("areg_backup_last_success_timestamp_seconds")  # test_nightly.py checks this one.
         used = re.findall(r"(?:\w+:)?\b(?:areg|process)_[\w:]+", " ".join([RULES, *prometheus.dashboard_queries()]))
         self.assertEqual(set(used) - known, set())
 

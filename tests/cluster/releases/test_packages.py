@@ -156,6 +156,15 @@ class Packages(unittest.TestCase):
         self.admin.must(f"{self.rclone} cat :s3:files/large | cmp - /root/large")
         self.assertEqual(self.admin.must("areg get meta/small"), "from Python")
 
+    def back_up(self) -> None:
+        self.assertEqual(self.admin.run("systemctl is-enabled areg-backup.timer; true").stdout, b"disabled\n")
+        self.admin.must(STRICT.format("areg-backup"))
+        self.admin.must("""install -d -o nobody /var/lib/prometheus/node-exporter
+            cd /root/setup; install -D -m 600 -t /etc/areg/backup admin/*
+            systemctl enable --now areg-backup.timer; systemctl start areg-backup; systemctl start areg-backup
+            grep -q '^areg_backup_last_success_timestamp_seconds [1-9]' /var/lib/prometheus/node-exporter/*.prom
+            areg del large; areg import /var/lib/areg-backup --key large""")
+
     def rotate_a_key(self) -> None:
         s1 = self.hosts[0]
         key = s1.must("cd /etc/areg; areg-reconfig keygen s1 -o new.secret")
@@ -225,8 +234,8 @@ class Packages(unittest.TestCase):
         self.run_the_five_minutes()
         self.start_a_cluster()
         self.start_a_gateway()
-        for step in (self.reload_the_gateway, self.rotate_a_key, self.crash_a_host, self.upgrade_under_load,
-                     self.purge_and_install_again, self.damage_a_host):
+        for step in (self.reload_the_gateway, self.back_up, self.rotate_a_key, self.crash_a_host,
+                     self.upgrade_under_load, self.purge_and_install_again, self.damage_a_host):
             print(step.__name__, flush=True)
             step()
             self.check_values()
