@@ -63,9 +63,15 @@ cluster_test(backup_files suite NO_SANITIZER)
 cluster_test(backup_holes suite NO_SANITIZER)
 cluster_test(backup_pairs suite NO_SANITIZER)
 cluster_more(backup_size long ALONE BUILD release)
+cluster_test(consistent suite NO_SANITIZER)
+cluster_more(consistent long ENVIRONMENT AREG_TEST_SLOW=1 CASE Bank)
+cluster_test(nightly suite NO_SANITIZER)
 cluster_test(objects_backup suite NO_SANITIZER)
+cluster_test(parts suite NO_SANITIZER)
+cluster_test(restore suite NO_SANITIZER SECURE never)
 
 # changes/
+cluster_test(auto_rebuild suite NO_SANITIZER)
 cluster_test(floors suite NO_SANITIZER)
 cluster_test(growth suite ALONE NO_SANITIZER)
 cluster_more(growth long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
@@ -166,6 +172,7 @@ cluster_test(metrics suite)
 cluster_more(metrics long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(prometheus soak ALONE BUILD release)
 cluster_test(top suite)
+cluster_test(usage suite NO_SANITIZER)
 
 # objects/
 cluster_test(objects suite NO_SANITIZER)

@@ -50,6 +50,8 @@ def without_chance(lines):
     for line in lines:
         if re.match(r"areg-reconfig: \w+: [a-z ]+: \d.* registers, ", line):
             continue  # progress lines appear only in slow runs
+        if line.startswith("  holds: "):
+            continue  # hosts count a moment after the writes
         for pattern, name in (
             (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\bp-[0-9a-f]{10}\b", "PLAN"), (r"\blab-[0-9a-f]{8}\b", "CLUSTER"),
             (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),

@@ -183,6 +183,23 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
                 application.cluster = other
                 application.check(harness.BIN_DIR)
 
+    def test_the_old_release_reads_an_export_with_a_set_up_and_a_map_with_the_automatic_rebuild(self):
+        with self.old_application(sync="none") as (cluster, application):
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+            file = self.installed.dir / "full.areg"
+            for refused in new.areg("export", "--consistent", "-o", file), new.reconfig("auto-rebuild", "1h"):
+                self.assertRegex(refused.stderr, b"upgrade")
+            self.restart(cluster, harness.BIN_DIR)
+            must(new.reconfig("auto-rebuild", "1h"))
+            must(old.reconfig("pool", "create", "later", "--code", "repl:3", "--shards", 1))
+            self.assertIn(b"60 min", must(new.reconfig("auto-rebuild")).stdout)
+            must(new.areg("export", "--consistent", "-o", file))
+            self.assertIn(b"with the set-up", must(new.areg("import", "--check", file)).stdout)
+            must(new.areg("del", "--pool", "orders", "a"))
+            self.restart(cluster, self.old, "s1")
+            must(old.areg("import", file))
+            application.check(self.old)
+
     def test_the_old_python_package_works_with_the_new_library_and_hosts(self):
         with harness.Cluster(3, "repl:3", "upgrade-python", sync="none", transactional=True) as cluster:
             calls = ["bool(client.put('k', b'v', ttl=60))", "client.get('k')", "client.increment('n')",

@@ -223,3 +223,31 @@ def case_backup(bench: Comparison) -> None:
             puts = ("puts", [pass_seconds(target, "fill")])
         with target.fresh():
             add(target, "import", puts, "import", f"{folder}/full")
+
+
+def case_instant(bench: Comparison) -> None:
+    """export --consistent of --keys values, beside 1,000 writes a second: beside a usual export"""
+    keys = "--keys", bench.options.keys, "--value", 100, "--mix", "w"
+
+    def export(flags: list[str]) -> Point:
+        load = cluster.lab("bench", "--json", *keys, "--no-fill", "--rate", 1000, "--depth", 256, "--run", "1h")
+        with subprocess.Popen(load, stdout=subprocess.PIPE) as writers:
+            try:
+                start = time.monotonic()
+                report = cluster.ask("areg", "export", "-q", "-o", f"{folder}/full", *flags)
+                seconds = time.monotonic() - start
+            finally:
+                writers.terminate()
+            writes = json.loads(writers.communicate()[0])["write"]
+        return {"seconds": seconds, "pause_ms": report["pause_ms"], "ms": writes["max_ns"] / 1e6,
+                "failed": writes["failed"] + writes["unknown"]}  # fmt: skip
+
+    with tempfile.TemporaryDirectory(dir=PEERS_TMP) as folder:
+        with bench.areg("instant", UP="--transactional --shards 16").fresh() as cluster:
+            run(*cluster.lab("bench", *keys, "--clients", 2, "--depth", 256, "--ops", 1, "--timeout", "60s"))
+            cluster.settle()
+            sides = bench.in_turns({"consistent": ["--consistent"], "usual": []}, export)
+    bench.add_sides(f"export --consistent, {bench.options.keys:,} keys", "seconds", "seconds", sides, at_most=1.5)
+    bench.add_sides("the slowest write meanwhile", "ms", "ms", sides)
+    bench.add("its pause", "ms", [max(column(sides["consistent"], "pause_ms"))], at_most=1000)
+    bench.add("writes that failed meanwhile", "count", [sum(column(sides["consistent"], "failed"))], at_most=0)

@@ -1,0 +1,84 @@
+"""areg-reconfig auto-rebuild: the hosts remove one that stays down, unless that would do harm."""
+
+import concurrent.futures
+import contextlib
+import json
+import time
+import unittest
+from typing import Any
+
+import harness
+from harness import must
+
+AFTER_SECONDS = 10  # the shortest time
+ROUND_SECONDS = 5
+REMOVED = "areg_cluster_auto_rebuild_timestamp_seconds"
+
+
+def status(cluster: Any) -> Any:
+    return json.loads(cluster.reconfig("status", "--json").stdout)
+
+
+class AutoRebuild(unittest.TestCase):
+    def assert_nothing_moves(self, cluster: Any, obstacle: str) -> None:
+        """For the set time, and two rounds of the hosts more."""
+        serial = status(cluster)["map"]["serial"]
+        harness.wait_until(lambda: obstacle in status(cluster)["auto_rebuild"]["obstacle"], 30, obstacle)
+        must(cluster.reconfig("top", "--json", "--interval", "1s", "--count", AFTER_SECONDS + 2 * ROUND_SECONDS))
+        self.assertEqual(status(cluster)["map"]["serial"], serial)
+        self.assertIn(obstacle, cluster.reconfig("status").stdout.decode())
+
+    def replace_a_dead_host(self) -> None:
+        with harness.Cluster(8, "rs:5,3", "rebuild", shards=8, spare=False, sync="none", metrics=True) as cluster:
+            self.assertEqual(cluster.reconfig("auto-rebuild", "1s").returncode, 2)
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
+            load = harness.Load(cluster, ["--keys", 50], clients=1, flags=["--rate", 20], bin_dirs=[harness.BIN_DIR])
+            killed_at = time.monotonic()
+            cluster.kill("s2")
+            harness.wait_until(lambda: "automatic rebuild:" in "".join(map(cluster.log, cluster.ids)), 60, "a removal")
+            self.assertGreaterEqual(time.monotonic() - killed_at, AFTER_SECONDS)
+            harness.wait_until(lambda: cluster.reconfig("status").returncode == 0, 60, "the cluster is healthy")
+            word = f"s2@{cluster.addresses['s2']}"
+            self.assertIn(word, must(cluster.reconfig("status")).stdout.decode())
+            self.assertRegex(must(cluster.reconfig("history")).stdout.decode(), "auto-rebuild.*s2")
+            pages = [address for host, address in cluster.metrics_addresses().items() if host != "s2"]
+            harness.wait_until(lambda: any(value > 0 for page in pages for name, value in harness.scrape(page).items()
+                                           if name.startswith(REMOVED)), 30, "the metric of the alert")  # fmt: skip
+            cluster.start_hosts("s2")
+            must(cluster.reconfig("host", "add", word))
+            self.assertEqual([host["slots"] > 0 for host in status(cluster)["hosts"]], [True] * 8)
+            load.wait_for_progress()
+            load.end()
+
+    def sit_out_an_outage(self) -> None:
+        with harness.Cluster(8, "repl:7", "rebuild-outage", shards=2, spare=False, sync="none") as cluster:
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
+            cluster.kill("s6", "s7", "s8")
+            must(cluster.areg("put", "key", "value"))
+            self.assert_nothing_moves(cluster, "outage")
+
+    def lack_the_room(self) -> None:
+        with harness.Clients("rebuild-room") as cluster, contextlib.ExitStack() as stack:
+            addresses = {f"s{i}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(1, 5)}
+            (cluster.dir / "quota.conf").write_text('storage = { quota = "64 MiB"; };\n')
+            flags = ["--sync", "none", "-c", str(cluster.dir / "quota.conf")]
+            pool = dict(code="repl:3", shards=8, on=["s1", "s2", "s3"])
+            hosts = harness.start_genesis(stack, cluster, addresses, *flags, **pool)
+            must(cluster.reconfig("pool", "set", "default", "--on", "all"))
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
+            for number in range(60):
+                must(cluster.areg("put", f"key{number}", stdin=bytes(1 << 20)))
+            hosts["s4"].kill()
+            self.assert_nothing_moves(cluster, "room")
+
+    def test_a_dead_host_is_replaced_but_nothing_moves_in_an_outage_or_without_room(self) -> None:
+        """The three clusters mostly wait, so they run side by side."""
+        stories = self.replace_a_dead_host, self.sit_out_an_outage, self.lack_the_room
+        with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
+            for story, future in [(story, pool.submit(story)) for story in stories]:
+                with self.subTest(story.__name__):
+                    future.result()
+
+
+if __name__ == "__main__":
+    harness.main()
