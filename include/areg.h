@@ -1392,7 +1392,7 @@ struct areg_export_options {
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
-    uint64_t flags; /* since 0.3.0 */
+    uint64_t flags; /* since 0.3.0, so they count only if `struct_bytes` is set */
 };
 
 /**
@@ -1403,8 +1403,8 @@ struct areg_export_options {
  * @report  Set in any case; or NULL.
  *
  * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, missing shards, and the holes of
- * broken logs, queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such pool.
- *          AREG_EBUSY: another export is writing `path`. AREG_ESTALE: a consistent export has found no instant,
+ *          broken logs, queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such
+ *          pool. AREG_EBUSY: another export is writing `path`. AREG_ESTALE: a consistent export has found no instant,
  *          because keys kept changing. The errors of areg_list().
  */
 AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
@@ -1413,6 +1413,7 @@ AREG_API enum areg_error areg_export(struct areg_client *client, const char *pat
 
 #define AREG_IMPORT_KEEP_EXISTING 1u /* write only registers that have no value, or a lost one */
 #define AREG_IMPORT_FORCE 2u         /* ignore earlier imports: allow any order, and begin at the file's beginning */
+#define AREG_IMPORT_SKIP_POOLS 4u    /* leave out pools that the cluster lacks: a later export may have deleted them */
 
 /** A register, log or object in an export. All pointers are lent until the callback returns. */
 struct areg_export_entry {
@@ -1435,7 +1436,8 @@ struct areg_import_options {
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
-    /* Since 0.3.0: take only a part of the file. A log or a queue counts as one key, and an object as its name. */
+    /* Since 0.3.0, so they count only if `struct_bytes` is set: take only a part of the file.
+     * A log or a queue counts as one key, and an object as its name. */
     const void *prefix; /* only the keys that begin with it */
     size_t prefix_bytes;
     const struct areg_key *keys; /* only these; their tags are ignored */

@@ -302,16 +302,9 @@ bool backup_needs_shard(const struct backup *backup, uint32_t shard, struct slic
             cluster_pool_may_hold(cluster, cluster_pool_of_shard(cluster, shard), prefix));
 }
 
-static void free_probes(struct access **probes)
-{
-    for (unsigned i = 0; *probes && i < BACKUP_WINDOW_COUNT; i++)
-        access_clear(&(*probes)[i]);
-    free(*probes);
-}
-
 bool backup_probe_shards(struct backup *backup, struct slice prefix)
 {
-    __attribute__((cleanup(free_probes))) struct access *probes = calloc(BACKUP_WINDOW_COUNT, sizeof *probes);
+    struct access *probes = calloc(BACKUP_WINDOW_COUNT, sizeof *probes);
     if (!probes)
         return backup_fail_memory(backup);
     const struct shard_range shards = backup_shards(backup);
@@ -329,6 +322,9 @@ bool backup_probe_shards(struct backup *backup, struct slice prefix)
             if (probes[i].error == AREG_EUNAVAIL && backup->is_partial)
                 give_up_shard(backup, first + i);
     }
+    for (unsigned i = 0; i < BACKUP_WINDOW_COUNT; i++)
+        access_clear(&probes[i]);
+    free(probes);
     return !backup->error;
 }
 

@@ -37,8 +37,7 @@ struct followed_config {
     uint16_t feeds[MEMBER_COUNT_MAX];
 };
 
-/** A host has listed a configuration, and reports on it from then on. It may do so before the follower knows that one.
- */
+/** A host has listed a configuration, perhaps before the follower knows it, and reports on it from then on. */
 struct report {
     unsigned feed;
     uint32_t config_index;
@@ -386,6 +385,14 @@ static void set_behind(struct follower *follower)
         follower->feeds[i].state = FEED_BEHIND;
 }
 
+static bool lacks_an_answer(const struct follower *follower)
+{
+    for (const struct feed *feed = follower->feeds; feed < follower->feeds + follower->direct.host_count; feed++)
+        if (feed->is_needed && feed->state == FEED_BEHIND)
+            return true;
+    return false;
+}
+
 bool follower_fetch(struct follower *follower, struct key_hold pause)
 {
     struct backup *backup = follower->backup;
@@ -394,7 +401,10 @@ bool follower_fetch(struct follower *follower, struct key_hold pause)
     follower->pause = pause;
     follower->restart_count = 0;
     set_behind(follower);
-    while (ask_members(follower, port_now_ns(backup->port) + timeout_ns)) {
+    /* The first hosts to answer may be unable to report. The others then get a run of their own. */
+    uint64_t late_ms = RETRY_MS;
+    for (bool is_late = false;
+         ask_members(follower, port_now_ns(backup->port) + (is_late ? late_ms * MS : timeout_ns));) {
         const uint64_t change_count = follower->change_count;
         const bool has_more = take_replies(follower);
         const struct followed_shard *shard = find_unreported(follower);
@@ -406,9 +416,14 @@ bool follower_fetch(struct follower *follower, struct key_hold pause)
             break;
         if (has_more || follower->change_count != change_count) {
             progress_ns = port_now_ns(backup->port);
+            is_late = false;
         } else if (port_now_ns(backup->port) >= progress_ns + timeout_ns && shard->is_followed) {
             return fail_unreported(follower, shard);
+        } else if (!is_late && lacks_an_answer(follower)) {
+            is_late = true;
         } else {
+            is_late = false;
+            late_ms = u64_min(2 * late_ms, SEARCH_MS);
             port_pause(backup->port, (uint64_t)RETRY_MS * MS);
             set_behind(follower);
         }

@@ -163,8 +163,10 @@ static bool import_next(struct importer *importer)
     struct reader *reader = &importer->reader;
     uint32_t head_bytes = 0;
     const bool is_object = reader->record.flags & EXPORT_OBJECTS;
+    /* The bucket that an incremental export finds is that of the export before it. */
+    const bool is_in_chain = reader->header.since_id != 0 && !importer->is_forced;
     if (!import_fits_pool(importer, is_object, &importer->backup->pool) ||
-        !selection_check_bucket(&importer->selection, &reader->record))
+        (!is_in_chain && !selection_check_bucket(&importer->selection, &reader->record)))
         return false;
     if (!is_object && is_log(importer, &head_bytes))
         return import_log(importer);
@@ -294,8 +296,9 @@ static void list_record(const struct backup *backup, const struct export_record 
     const struct slice key = shown_key(record->key, is_object);
     if (record->kind == EXPORT_PIECE || unit_key(record).bytes != record->key.bytes)
         return;
-    struct areg_export_entry entry = {record->pool.name,   key.at,        key.bytes, states[record->kind],
-                                      record->value.bytes, record->ttl_ms};
+    /* A tombstone can be unchanged, too. It had no value in the earlier export. */
+    const char *state = states[record->kind == EXPORT_SAME && !record->base.is_known ? EXPORT_DEL : record->kind];
+    struct areg_export_entry entry = {record->pool.name, key.at, key.bytes, state, record->value.bytes, record->ttl_ms};
     __attribute__((cleanup(name_fini))) struct object_name name = {0};
     if (is_object && name_decode(record->value, &name) == AREG_OK)
         entry.value_bytes = name.manifest.bytes;
@@ -388,5 +391,6 @@ void backup_import(struct backup *backup, const struct import_request *request)
     importer->writes.reads = &importer->reads;
     importer->keeps_existing = request->flags & AREG_IMPORT_KEEP_EXISTING;
     importer->is_forced = request->flags & AREG_IMPORT_FORCE;
+    importer->skips_pools = request->flags & AREG_IMPORT_SKIP_POOLS;
     run(importer, request);
 }

@@ -21,6 +21,7 @@ struct importer {
     struct backup *backup;
     bool keeps_existing;
     bool is_forced;
+    bool skips_pools;
     unsigned pool_count;
     struct import_pool pools[EXPORT_POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
     struct import_pool *pool;                            /* the one in use */

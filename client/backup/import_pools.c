@@ -49,11 +49,14 @@ static const struct pool *find_target(struct backup *backup, const struct export
     return NULL;
 }
 
-/* The cluster need not have a pool of which the file has only the deletion. */
-static bool is_needless(struct backup *backup, const struct export_pool *source)
+/* The cluster need not have a pool of which the file has only the deletion, or which a later file may delete. */
+static bool is_needless(const struct importer *importer, const struct export_pool *source)
 {
-    const struct pool *target = source && source->is_deleted ? backup_find_pool(backup, source->name) : NULL;
-    return source && source->is_deleted && (!target || shard_is_genesis(target->shard_first));
+    if (!source || !(source->is_deleted || importer->skips_pools))
+        return false;
+    const struct pool *target = backup_find_pool(importer->backup, source->name);
+    return !target || shard_is_genesis(target->shard_first) ||
+           (importer->skips_pools && (target->kind == POOL_OBJECTS) != (source->kind == POOL_OBJECTS));
 }
 
 static bool choose_all(struct importer *importer)
@@ -65,7 +68,7 @@ static bool choose_all(struct importer *importer)
     if (!reader_is_of_one_new_pool(reader) && !is_of_bucket)
         choose(importer, &genesis_pools, &(struct pool){0});
     for (unsigned i = 0; i < reader->pool_count && !importer->backup->error; i++) {
-        if (is_needless(importer->backup, &reader->pools[i]) || (is_of_bucket && reader->pools[i].kind != POOL_OBJECTS))
+        if (is_needless(importer, &reader->pools[i]) || (is_of_bucket && reader->pools[i].kind != POOL_OBJECTS))
             continue;
         const struct pool *target = find_target(importer->backup, &reader->pools[i]);
         if (target)
@@ -126,7 +129,7 @@ struct import_pool *import_find_pool(struct importer *importer, const struct exp
     for (unsigned i = 0; i < importer->pool_count; i++)
         if (strcmp(importer->pools[i].source.name, source->name) == 0)
             return &importer->pools[i];
-    if (importer->backup->own_pool[0] || is_needless(importer->backup, reader_pool(&importer->reader, source->name)))
+    if (importer->backup->own_pool[0] || is_needless(importer, reader_pool(&importer->reader, source->name)))
         return NULL;
     /* The record that describes the pool is damaged. Its registers are imported without a journal. */
     const struct pool *target = find_target(importer->backup, source);

@@ -22,6 +22,7 @@
 #include "core/time_units.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     TRY_COUNT_MAX = 16,
@@ -62,20 +63,20 @@ static bool suspect(struct instant *instant, struct snapshot_key *key)
 {
     if (key->is_suspect)
         return true;
-    if (!array_grow((void **)&instant->suspects, instant->suspect_count, &instant->suspect_room, sizeof key))
+    if (!array_grow((void **)&instant->suspects, instant->suspect_count, &instant->suspect_room, sizeof(void *)))
         return backup_fail_memory(instant->backup);
     key->is_suspect = true;
     instant->suspects[instant->suspect_count++] = key;
     return true;
 }
 
-/* The export reads the head of each log that has inner registers, even if that head is unchanged. */
+/* The export reads each key that may be the head of a log with inner registers, even if it is unchanged. */
 static bool want_head(struct instant *instant, const struct snapshot_key *key)
 {
-    struct slice name;
-    struct inner inner;
+    const struct slice whole = snapshot_key_slice(key);
+    const uint8_t *zero = memchr(whole.at, 0, whole.bytes);
     struct snapshot_key *head =
-        inner_parse(snapshot_key_slice(key), &name, &inner) ? snapshot_find(instant->snapshot, name) : NULL;
+        zero ? snapshot_find(instant->snapshot, slice_borrow(whole.at, (size_t)(zero - whole.at))) : NULL;
     return !head || head->state != SNAPSHOT_UNCHANGED || suspect(instant, head);
 }
 

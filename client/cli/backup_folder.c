@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -82,6 +83,9 @@ enum areg_error backup_files_of_words(struct backup_files *files, const char *co
         return error ? error
                      : why_fail(why, AREG_ENOTFOUND, "the folder %s has no export of \"areg backup\"; name the files",
                                 words[0]);
+    files->folder = fopen(words[0], "re");
+    if (files->folder)
+        (void)flock(fileno(files->folder), LOCK_SH | LOCK_NB); /* A backup that runs already adds only whole files. */
     const size_t begin = backup_files_chain_begin(files, 1);
     for (size_t i = 0; i < begin; i++)
         free(files->paths[i]);
@@ -95,6 +99,8 @@ void backup_files_fini(struct backup_files *files)
     for (size_t i = 0; i < files->count; i++)
         free(files->paths[i]);
     free((void *)files->paths);
+    if (files->folder)
+        fclose(files->folder);
     *files = (struct backup_files){0};
 }
 

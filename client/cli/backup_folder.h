@@ -8,6 +8,7 @@
 #include "core/text/why.h"
 
 #include <limits.h>
+#include <stdio.h>
 
 enum { BACKUP_CHAIN_COUNT_MAX = 1000 }; /* files in a chain */
 
@@ -15,6 +16,7 @@ struct backup_files {
     char **paths; /* the oldest first */
     size_t count;
     size_t room;
+    FILE *folder; /* from backup_files_of_words(), if it was one. No backup begins there while it is open */
 };
 
 /** All exports in the folder. backup_files_fini() must follow in any case. AREG_EIO, AREG_ENOMEM. */

@@ -69,12 +69,22 @@ static bool is_in_use(const struct admin *admin, const struct cluster_view *view
     return public_key_equal(&admin->own_key, key);
 }
 
+static bool is_replaced(const struct cluster_view *view, const struct allow_record *former)
+{
+    struct host_id id;
+    struct public_key key;
+    const struct host_asked *host =
+        host_id_parse(former->name, &id) ? hosts_find(view->hosts, view->host_count, &id) : NULL;
+    return former->grant.role == ROLE_HOST && !former->is_removed && host && host_key(host, &key) &&
+           !public_key_equal(&key, &former->key);
+}
+
 static enum key_step step_of_key(const struct admin *admin, const struct cluster_view *view,
                                  const struct allow_record *former)
 {
     const struct allow_record *present = allow_find(view->list, &former->key);
     if (!present)
-        return KEY_STEP_STORE;
+        return is_replaced(view, former) ? KEY_STEP_REPLACED : KEY_STEP_STORE;
     if (present->is_removed)
         return former->is_removed ? KEY_STEP_NONE : KEY_STEP_REMOVED;
     if (!former->is_removed && grant_equal(&former->grant, &present->grant))

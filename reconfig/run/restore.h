@@ -25,10 +25,11 @@ struct restored_pool {
 };
 
 enum key_step {
-    KEY_STEP_NONE,    /* the cluster has the same record */
-    KEY_STEP_STORE,   /* admit it, or keep it removed */
-    KEY_STEP_IN_USE,  /* it stays as it is, because this command or a running host uses it */
-    KEY_STEP_REMOVED, /* it stays removed, because this cluster has removed it */
+    KEY_STEP_NONE,     /* the cluster has the same record */
+    KEY_STEP_STORE,    /* admit it, or keep it removed */
+    KEY_STEP_IN_USE,   /* it stays as it is, because this command or a running host uses it */
+    KEY_STEP_REMOVED,  /* it stays removed, because this cluster has removed it */
+    KEY_STEP_REPLACED, /* it is left out, because a host of that name runs with another key */
 };
 
 /** The caller sets the first three fields, and zeroes the rest. */

@@ -152,7 +152,7 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_POOL_TOMBSTONES, pool_tombstones,
         "the tombstones of each pool that has some, by the number of its first shard; since 0.2.0"),
     JSON(FIGURE_POOL_USAGE, pool_usage,
-        "for each pool, by the number of its first shard: [slots, keys, bytes of values, bytes of fragments]; since 0.3.0"),
+        "by the number of each pool's first shard: [slots, keys, value bytes, fragment bytes]; since 0.3.0"),
     GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag",
         .series = "store.entries"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),

@@ -65,7 +65,7 @@ static void ask_for_pause(struct pause *pause, uint64_t now_ns, const struct req
 
 static bool is_paused(const struct pause *pause, uint64_t now_ns, const struct request *request)
 {
-    return now_ns < pause->end_ns && request->kind == MESSAGE_CLAIM &&
+    return now_ns < pause->end_ns && request->kind == MESSAGE_CLAIM && request->shard != MAP_SHARD &&
            (!request->hold.passes || request->hold.waits_for_pause) &&
            request->shard - pause->shard_first < pause->shard_count && key_has_prefix(request->key, pause->prefix);
 }

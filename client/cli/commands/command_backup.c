@@ -22,7 +22,16 @@
 #define DRAFT_NAME "next.areg"
 #define SUCCESS_METRIC "areg_backup_last_success_timestamp_seconds"
 
-enum { KEEP_COUNT_DEFAULT = 4, CHAIN_LENGTH_DEFAULT = 7, FOLDER_BYTES_MAX = PATH_MAX - 128 };
+enum { KEEP_COUNT_DEFAULT = 4, CHAIN_LENGTH_DEFAULT = 7, SHRINK_FACTOR_MAX = 10, FOLDER_BYTES_MAX = PATH_MAX - 128 };
+
+/* What a check of a file has found. */
+struct content {
+    struct backup_display display; /* first: it is the `arg` of the callbacks */
+    uint64_t id;                   /* 0: there is no such file */
+    uint64_t key_count;
+    bool has_setup;
+    char pool[sizeof((struct areg_backup_report *)0)->pool];
+};
 
 struct job {
     struct call *call;
@@ -31,9 +40,11 @@ struct job {
     uint64_t keep_count;
     uint64_t chain_length;
     bool is_consistent;
+    bool is_forced;
 
     int folder_fd; /* locked */
     struct backup_files files;
+    struct content last; /* of the newest intact file */
     struct areg_client *client;
     enum areg_error error; /* of the last call */
     struct areg_backup_report report;
@@ -47,34 +58,57 @@ static enum exit_code fail_io(const struct job *job, const char *doing, const ch
 
 /* ---------------------------------------------------------------- the chain */
 
-static bool is_intact(struct job *job, const char *path)
+static void count_key(const struct areg_export_entry *entry, void *arg)
 {
-    struct backup_display display = backup_display_begin(job->call, NULL, path);
-    const struct areg_import_options options = {.progress = backup_display_progress, .arg = &display};
+    ((struct content *)arg)->key_count += strcmp(entry->state, "deleted") != 0;
+}
+
+/* `*found` changes only if it is. */
+static bool is_intact(struct job *job, const char *path, struct content *found)
+{
+    struct content content = {.display = backup_display_begin(job->call, NULL, path)};
+    const struct areg_import_options options = {
+        .struct_bytes = sizeof options, .progress = backup_display_progress, .arg = &content, .each = count_key};
     job->report = (struct areg_backup_report){.struct_bytes = sizeof job->report};
     job->error = areg_import_check(path, &options, &job->report);
-    backup_display_end(&display, &job->report, job->error);
+    backup_display_end(&content.display, &job->report, job->error);
+    content.id = job->report.id;
+    content.has_setup = job->report.flags & AREG_EXPORT_HAS_SETUP;
+    memcpy(content.pool, job->report.pool, sizeof content.pool);
+    if (!job->error)
+        *found = content;
     return !job->error;
 }
 
-/* The file that the next export follows; NULL: it begins a new chain. */
+/* The file that the next export follows; NULL: it begins a new chain. Also sets `last`. */
 static const char *choose_earlier(struct job *job)
 {
     const struct backup_files *files = &job->files;
     const size_t begin = backup_files_chain_begin(files, 1);
-    uint64_t last_id = 0;
-    if (files->count == 0 || files->count - begin >= job->chain_length)
-        return NULL;
-    for (size_t i = begin; i < files->count; i++) {
-        if (!is_intact(job, files->paths[i]) || job->report.since_id != last_id) {
+    const bool is_long = files->count - begin >= job->chain_length;
+    for (size_t i = is_long ? files->count - 1 : begin; i < files->count; i++) {
+        const uint64_t last_id = job->last.id;
+        const bool is_read = is_intact(job, files->paths[i], &job->last);
+        if (!is_long && (!is_read || job->report.since_id != last_id)) {
             if (job->error != AREG_ECANCELED)
                 call_warn(job->call, "warning: %s %s, so a new chain begins", files->paths[i],
                           job->error ? "is damaged or unreadable" : "does not follow the file before it");
             return NULL;
         }
-        last_id = job->report.id;
     }
-    return files->paths[files->count - 1];
+    return is_long || files->count == 0 ? NULL : files->paths[files->count - 1];
+}
+
+/* What the new export lacks, so that it must not take the place of the good ones; NULL: nothing. */
+static const char *find_loss(const struct content *last, const struct content *next)
+{
+    if (last->id && strcmp(last->pool, next->pool) != 0)
+        return "covers other pools than the last one; see --pool and AREG_POOL";
+    if (last->has_setup && !next->has_setup)
+        return "lacks the pools and the allow-list, which the last one has; it needs an admin's key";
+    if (next->key_count * SHRINK_FACTOR_MAX < last->key_count)
+        return "has less than a tenth of the last one's keys; a new cluster must be restored first";
+    return NULL;
 }
 
 /* The newest file goes first, so that what is left of a chain can still be imported. */
@@ -113,9 +147,16 @@ static enum exit_code publish(struct job *job, const char *draft)
 {
     char path[PATH_MAX];
     char line[BACKUP_SUMMARY_BYTES];
-    if (!is_intact(job, draft))
+    struct content next;
+    if (!is_intact(job, draft, &next))
         return call_fail_error(job->call, job->error, "%s; the new export was not added to the chain",
                                job->report.detail);
+    const char *loss = job->is_forced ? NULL : find_loss(&job->last, &next);
+    if (loss) {
+        unlink(draft);
+        return call_fail(job->call, EXIT_CODE_REFUSED,
+                         "the export was not added, because it %s. If that is intended, run once with --force", loss);
+    }
     backup_files_next_path(&job->files, job->folder, &job->report, path);
     if (rename(draft, path) != 0 || fsync(job->folder_fd) != 0)
         return fail_io(job, "cannot create", path);
@@ -178,7 +219,7 @@ static enum exit_code open_folder(struct job *job)
     if (job->folder_fd < 0)
         return fail_io(job, "cannot open", job->folder);
     if (flock(job->folder_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        return call_fail(job->call, EXIT_CODE_CONFLICT, "another backup is writing to %s; wait until it has ended",
+        return call_fail(job->call, EXIT_CODE_CONFLICT, "another backup or a restore uses %s; wait until it has ended",
                          job->folder);
     const enum areg_error error = backup_files_of_folder(&job->files, job->folder, why);
     return error ? call_fail_error(job->call, error, "%s", why) : EXIT_CODE_OK;
@@ -194,6 +235,8 @@ static enum exit_code run_backup(struct call *call)
         {"keep", 0, FLAG_COUNT, &job.keep_count, "COUNT", "keep the newest COUNT chains (default: 4)", 1, 0},
         {"chain", 0, FLAG_COUNT, &job.chain_length, "COUNT", "begin a new chain after COUNT files (default: 7)", 1,
          BACKUP_CHAIN_COUNT_MAX},
+        {"force", 0, FLAG_SWITCH, &job.is_forced, NULL, "add the export even if it has much less than the last one", 0,
+         0},
         {"metrics", 0, FLAG_TEXT, &job.metrics, "FILE", "write the time of the last success there, for Prometheus", 0,
          0},
         {0}};
@@ -223,8 +266,8 @@ const struct command command_backup = {
         "A new chain begins when the newest one is long enough, or has a damaged or missing file. After a complete\n"
         "export, the oldest chains are deleted. The timer areg-backup runs this command every night.\n\n"
         "To restore the newest chain, give FOLDER to \"areg import\" or \"areg-reconfig restore\".\n\n"
-        "Exit code: 0 done, 5 another backup runs, 12 the export was added, but lacks unreadable registers; no\n"
-        "chain was deleted. After any other one, the folder has the same chains as before.",
+        "Exit code: 0 done, 5 the folder is in use, 9 the export has much less than the last one, 12 it was added,\n"
+        "but lacks unreadable registers, so no chain was deleted. After any other one, the chains are as before.",
     .examples = "  areg backup /srv/backups --consistent\n"
                 "  areg backup /srv/backups --keep 8 --metrics /var/lib/prometheus/node-exporter/areg-backup.prom\n",
     .word_count_min = 1,

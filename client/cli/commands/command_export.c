@@ -37,7 +37,8 @@ enum exit_code cli_fail_export(const struct call *call, const struct areg_backup
                          report->detail);
     const char *remedy = error == AREG_EACCES ? ". With a limited key, give its prefix and its --pool" : "";
     if (error == AREG_EUNAVAIL)
-        remedy = ". If hosts stay down, see \"areg-reconfig status\", or export the other shards with --partial";
+        remedy = ". If hosts stay down, see \"areg-reconfig status\", or save the other shards with \"areg export "
+                 "--partial\"";
     if (!path)
         return call_fail_error(call, error, "%s; the output is incomplete%s", report->detail, remedy);
     return call_fail_error(call, error, "%s; %s was not replaced%s%s", report->detail, path,

@@ -9,6 +9,7 @@
 #include "core/text/units.h"
 
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct import {
@@ -19,7 +20,14 @@ struct import {
     const char *listed_pool; /* NULL: all */
     bool is_check;
     bool is_list;
+    bool is_of_chain;
+    uint64_t found; /* see note_value(); with --list: 1 if anything was printed */
 };
+
+static bool is_part(const struct areg_import_options *options)
+{
+    return options->prefix_bytes > 0 || options->key_count > 0 || options->bucket;
+}
 
 /* ---------------------------------------------------------------- --list */
 
@@ -36,10 +44,11 @@ static void print_entry_json(const struct areg_export_entry *entry)
 
 static void print_entry(const struct areg_export_entry *entry, void *arg)
 {
-    const struct import *import = arg;
+    struct import *import = arg;
     char size[UNITS_TEXT_BYTES];
     if (import->listed_pool && strcmp(entry->pool, import->listed_pool) != 0)
         return;
+    import->found = 1;
     if (import->call->flags.json) {
         print_entry_json(entry);
         return;
@@ -72,18 +81,17 @@ static void print_outcome(const struct import *import, const struct areg_backup_
 {
     const struct call *call = import->call;
     const struct areg_import_options *options = &import->options;
-    const bool is_part = options->prefix_bytes > 0 || options->key_count > 0 || options->bucket;
     char line[BACKUP_SUMMARY_BYTES];
     if (import->is_check && !call->flags.json)
         print_check(report, error);
-    else if (!import->is_check)
+    else if (!import->is_check && !(import->is_list && import->listed_pool))
         call_say(call, "%s %s", import->is_list ? "listed" : "imported", backup_summary(report, line));
-    if (!import->client || report->unchanged_count == 0)
+    if (!import->client || import->is_of_chain || report->unchanged_count == 0)
         return;
     if (options->flags & AREG_IMPORT_KEEP_EXISTING)
         call_say(call, "the values of unchanged registers are only in earlier exports; to repair those, too, "
                        "import the earlier ones with --keep-existing --force");
-    else if (is_part && (options->flags & AREG_IMPORT_FORCE))
+    else if (is_part(options) && (options->flags & AREG_IMPORT_FORCE))
         call_warn(call, "warning: the unchanged keys were not written, since their values are only in earlier exports");
 }
 
@@ -105,6 +113,74 @@ static enum areg_error import_file(struct import *import, const char *name, stru
     return error;
 }
 
+/* ---------------------------------------------------------------- before the first write */
+
+static bool is_regular(const char *path)
+{
+    struct stat status;
+    return strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+static bool lacks_header(const struct areg_backup_report *report, void *arg)
+{
+    (void)arg;
+    return report->id == 0;
+}
+
+/* A pipe can be read only once, so the import itself judges it. `*is_chain`: each file follows the one before it. */
+static enum exit_code check_order(const struct import *import, const struct backup_files *files, bool *is_chain)
+{
+    const struct areg_import_options options = {.progress = lacks_header};
+    uint64_t last_id = 0;
+    *is_chain = files->count > 1;
+    for (size_t i = 0; i < files->count && (files->count > 1 || files->folder); i++) {
+        struct areg_backup_report report = {0};
+        if (is_regular(files->paths[i]) && areg_import_check(files->paths[i], &options, &report) == AREG_ENOMEM)
+            return call_fail_error(import->call, AREG_ENOMEM, "%s", report.detail);
+        *is_chain &= report.id && (i == 0 || report.since_id == last_id);
+        if (report.since_id && report.since_id != last_id && (last_id || (i == 0 && files->folder)) &&
+            !(import->options.flags & AREG_IMPORT_FORCE) && !import->is_list)
+            return call_fail(import->call, EXIT_CODE_CONFLICT,
+                             "%s does not follow %s, so a file is missing or out of order; nothing was written. Name "
+                             "the files before it, or use --force",
+                             files->paths[i], i > 0 ? files->paths[i - 1] : "a full export");
+        last_id = report.id;
+    }
+    return EXIT_CODE_OK;
+}
+
+/* Bit i stands for key i; without keys, bit 0 for any. */
+static void note_value(const struct areg_export_entry *entry, void *arg)
+{
+    struct import *import = arg;
+    const struct areg_import_options *options = &import->options;
+    if (strcmp(entry->state, "deleted") == 0)
+        return;
+    import->found |= options->key_count == 0;
+    for (size_t i = 0; i < options->key_count; i++)
+        if (options->keys[i].key_bytes == entry->key_bytes &&
+            memcmp(options->keys[i].key, entry->key, entry->key_bytes) == 0)
+            import->found |= UINT64_C(1) << i;
+}
+
+/* Nobody restores a part in order to delete it. The last file of a chain has a record of every key. */
+static enum exit_code check_part(struct import *import, const char *path)
+{
+    struct areg_import_options options = import->options;
+    struct areg_backup_report report = {0};
+    options.progress = NULL;
+    options.problem = NULL;
+    options.each = note_value;
+    const enum areg_error error = areg_import_check(path, &options, &report);
+    const uint64_t all = (UINT64_C(1) << (options.key_count ? options.key_count : 1)) - 1;
+    if (import->found == all || (error && error != AREG_ENOTFOUND))
+        return EXIT_CODE_OK;
+    return call_fail(import->call, EXIT_CODE_NOT_FOUND,
+                     "%s%s; nothing was written. To see what a file has, use --list, and name the files up to one "
+                     "that has it",
+                     error ? report.detail : path, error ? "" : " has only the deletion of what was chosen");
+}
+
 /* ---------------------------------------------------------------- the command */
 
 static enum exit_code fail_import(const struct import *import, const struct areg_backup_report *report,
@@ -119,15 +195,31 @@ static enum exit_code fail_import(const struct import *import, const struct areg
     return call_fail_error(import->call, error, "%s%s", report->detail, remedy);
 }
 
-/* The last file of a chain has a record of every key, so only that one must have the chosen part. */
-static enum exit_code import_files(struct import *import, const struct backup_files *files)
+/*
+ * To stop after a file with skipped keys would leave the old values of all others. With --keep-existing, the first
+ * value that is written stays, so a chain goes backwards.
+ */
+static enum exit_code import_files(struct import *import, const struct backup_files *files, bool is_chain)
 {
+    const bool is_backwards = is_chain && import->client && (import->options.flags & AREG_IMPORT_KEEP_EXISTING);
+    const uint64_t flags = import->options.flags | (is_backwards ? AREG_IMPORT_FORCE : 0);
     struct areg_backup_report report;
     enum areg_error error = AREG_OK;
-    for (size_t i = 0; i < files->count && (!error || error == AREG_ENOTFOUND); i++)
-        error = import_file(import, files->paths[i], &report);
-    return cli_leave_backup(import->call, import->client, error,
-                            error ? fail_import(import, &report, error) : EXIT_CODE_OK);
+    enum exit_code code = EXIT_CODE_OK;
+    import->is_of_chain = is_chain;
+    for (size_t i = 0; i < files->count; i++) {
+        const size_t position = is_backwards ? files->count - 1 - i : i;
+        const bool is_newest = position == files->count - 1;
+        import->options.flags = flags | (is_chain && !is_newest ? AREG_IMPORT_SKIP_POOLS : 0);
+        error = import_file(import, files->paths[position], &report);
+        if (error && (error != AREG_ENOTFOUND || is_newest))
+            code = fail_import(import, &report, error);
+        if (!backup_has_reached_end(&report, error) || (report.damage_count > 0 && import->client && !is_backwards))
+            break;
+    }
+    if (!code && import->listed_pool && import->is_list && !import->found)
+        code = call_fail(import->call, EXIT_CODE_NOT_FOUND, "there is no such key in a pool of that name");
+    return cli_leave_backup(import->call, import->client, error, code);
 }
 
 static enum exit_code find_and_import(struct import *import)
@@ -139,8 +231,14 @@ static enum exit_code find_and_import(struct import *import)
     enum exit_code code = error ? call_fail_error(call, error, "%s", why) : EXIT_CODE_OK;
     if (!code && files.count > 1 && call->flags.json && !import->is_list)
         code = call_fail_usage(call, "--json takes one file at a time");
-    if (!code && (import->is_check || import->is_list || call_open(call, &import->client, &code)))
-        code = import_files(import, &files);
+    const bool writes = !import->is_check && !import->is_list;
+    bool is_chain = false;
+    if (!code)
+        code = check_order(import, &files, &is_chain);
+    if (!code && writes && is_part(&import->options) && is_regular(files.paths[files.count - 1]))
+        code = check_part(import, files.paths[files.count - 1]);
+    if (!code && (!writes || call_open(call, &import->client, &code)))
+        code = import_files(import, &files, is_chain);
     backup_files_fini(&files);
     return code;
 }
@@ -150,7 +248,7 @@ static enum exit_code run_import(struct call *call)
     struct import import = {.call = call};
     bool keeps_existing = false;
     bool is_forced = false;
-    const char *prefix = "";
+    const char *prefix = NULL;
     const char *bucket = NULL;
     const char *to = NULL;
     struct flag_texts names = {0};
@@ -160,7 +258,7 @@ static enum exit_code run_import(struct call *call)
         {"prefix", 0, FLAG_TEXT, &prefix, "PREFIX", "take only the keys or objects that begin with PREFIX", 0, 0},
         {"key", 0, FLAG_TEXTS, &names, "KEY", "take only this key, log or object; up to 32 times", 0, FLAG_TEXT_ROOM},
         {"bucket", 0, FLAG_TEXT, &bucket, "NAME", "take only this S3 bucket, with its objects", 0, 0},
-        {"to", 0, FLAG_TEXT, &to, "NEW", "write them with NEW in place of PREFIX, or of the bucket's name", 0, 0},
+        {"to", 0, FLAG_TEXT, &to, "NEW", "write them with NEW in place of PREFIX, NAME or the one KEY", 0, 0},
         {"keep-existing", 0, FLAG_SWITCH, &keeps_existing, NULL,
          "write only registers that have no value, or a lost one", 0, 0},
         {"force", 0, FLAG_SWITCH, &is_forced, NULL,
@@ -171,6 +269,11 @@ static enum exit_code run_import(struct call *call)
         return code;
     if (import.is_check + import.is_list + (to != NULL) > 1)
         return call_fail_usage(call, "give only one of --check, --list and --to");
+    if (to && !prefix && !bucket && names.count != 1)
+        return call_fail_usage(call, "--to replaces the --prefix, the --bucket or one --key; for all keys, give "
+                                     "--prefix \"\"");
+    if (!prefix)
+        prefix = to && !bucket ? names.at[0] : "";
     struct areg_key keys[FLAG_TEXT_ROOM];
     for (unsigned i = 0; i < names.count; i++)
         keys[i] = (struct areg_key){.key = names.at[i], .key_bytes = strlen(names.at[i])};
@@ -210,9 +313,10 @@ const struct command command_import = {
         "An import fills the holes that a rescue has left in logs, queues and objects, and names those that remain\n"
         "(exit code 1).\n\n"
         "Several files are imported in the given order. A FOLDER of \"areg backup\" stands for its newest chain.\n"
+        "With --keep-existing, a chain is imported backwards, so that the newest value counts.\n"
         "With --prefix, --key or --bucket, all other keys stay as they are; exit code 3 means that the last file\n"
-        "lacks that part. --to needs the value keys of encrypted values. An import never changes pools or the\n"
-        "allow-list: \"areg-reconfig restore\" does.",
+        "has no value there. --to needs the value keys of encrypted values. An import never changes pools or\n"
+        "the allow-list: \"areg-reconfig restore\" does.",
     .examples = "  areg import --check sunday.areg\n"
                 "  areg import sunday.areg monday.areg\n"
                 "  areg import sunday.areg --list --prefix users/\n"

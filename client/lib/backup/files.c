@@ -31,6 +31,7 @@ static size_t take(struct source *source, uint8_t *to, size_t room_bytes)
 {
     const struct file_source *file = (struct file_source *)source;
     ssize_t got_bytes;
+    handle_backup_drive(file->owner, 0); /* The import of a part may skip gigabytes. */
     do {
         if (!file->is_regular && !handle_backup_await_fd(file->owner, file->fd, POLLIN))
             return 0;

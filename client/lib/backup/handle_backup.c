@@ -101,18 +101,21 @@ static void free_call(struct backup *backup, struct machine *call)
     }
 }
 
-bool handle_backup_await_fd(struct handle_backup *own, int fd, short events)
+bool handle_backup_drive(struct handle_backup *own, uint64_t for_ns)
 {
     struct areg_client *client = own->client;
+    const bool is_busy = client && !own->backup.error && (ticket_under_way(client) > 0 || calls_are_running(client));
+    if (is_busy)
+        handle_run(client, clock_now_ns() + for_ns);
+    return is_busy;
+}
+
+bool handle_backup_await_fd(struct handle_backup *own, int fd, short events)
+{
     struct pollfd wanted = {.fd = fd, .events = events};
     int wait_ms = 0;
-    while (backup_tick(&own->backup) && poll(&wanted, 1, wait_ms) <= 0) {
-        /* Operations that nobody drives would time out. */
-        const bool is_driving = client && (ticket_under_way(client) > 0 || calls_are_running(client));
-        if (is_driving && wait_ms > 0)
-            handle_run(client, clock_now_ns() + MS);
-        wait_ms = is_driving ? 1 : PROGRESS_MS;
-    }
+    while (backup_tick(&own->backup) && poll(&wanted, 1, wait_ms) <= 0)
+        wait_ms = wait_ms == 0 || handle_backup_drive(own, MS) ? 1 : PROGRESS_MS;
     return !own->backup.error;
 }
 

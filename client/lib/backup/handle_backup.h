@@ -25,5 +25,7 @@ enum areg_error handle_backup_end(struct handle_backup *own, struct areg_backup_
 void handle_backup_fini(struct handle_backup *own);
 /** Wait until poll() shows these events. The handle's operations go on meanwhile. */
 bool handle_backup_await_fd(struct handle_backup *own, int fd, short events);
+/** Operations that nobody drives would time out. Returns whether there are any. */
+bool handle_backup_drive(struct handle_backup *own, uint64_t for_ns);
 
 #endif

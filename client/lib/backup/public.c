@@ -106,7 +106,7 @@ enum areg_error areg_import(struct areg_client *client, const char *path, const 
     struct areg_import_options chosen = {0};
     const struct options_size size = {sizeof chosen, offsetof(struct areg_import_options, prefix)};
     take_options(&own.backup, &chosen, size, options);
-    if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE))
+    if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE | AREG_IMPORT_SKIP_POOLS))
         backup_fail(&own.backup, AREG_EINVAL, "a flag needs a later release of the library");
     const struct import_request request = {
         .source = &input.source,

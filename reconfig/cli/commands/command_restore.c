@@ -8,6 +8,7 @@
 #include "reconfig/cli/print/grant_text.h"
 #include "reconfig/run/restore.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 struct job {
@@ -15,17 +16,28 @@ struct job {
     struct backup_files files;
     struct cluster_setup setup;
     struct restore restore;
+    bool is_incomplete; /* the last file lacks data */
 };
 
 /* ---------------------------------------------------------------- the files */
 
+/* The restore itself creates and compacts the pools. */
+static void show_problem(const struct areg_problem *problem, void *arg)
+{
+    if (problem->kind != AREG_PROBLEM_POOL)
+        backup_display_problem(problem, arg);
+}
+
 /* With the admin's client, import the file; without, check it. */
-static enum areg_error read_file(struct job *job, const char *path, struct areg_client *client,
+static enum areg_error read_file(struct job *job, size_t position, struct areg_client *client,
                                  struct areg_backup_report *report)
 {
+    const char *path = job->files.paths[position];
     struct backup_display display = backup_display_begin(job->call, client, path);
-    const struct areg_import_options options = {
-        .progress = backup_display_progress, .problem = client ? backup_display_problem : NULL, .arg = &display};
+    const struct areg_import_options options = {.flags = position + 1 < job->files.count ? AREG_IMPORT_SKIP_POOLS : 0,
+                                                .progress = backup_display_progress,
+                                                .problem = client ? show_problem : NULL,
+                                                .arg = &display};
     *report = (struct areg_backup_report){.struct_bytes = sizeof *report};
     const enum areg_error error =
         client ? areg_import(client, path, &options, report) : areg_import_check(path, &options, report);
@@ -40,7 +52,7 @@ static enum exit_code check_chain(struct job *job)
     for (size_t i = 0; i < job->files.count; i++) {
         const char *path = job->files.paths[i];
         const uint64_t last_id = report.id;
-        const enum areg_error error = read_file(job, path, NULL, &report);
+        const enum areg_error error = read_file(job, i, NULL, &report);
         backup_display_pass_signal(error);
         if (error)
             return call_fail_error(job->call, error, "%s; nothing was changed%s", report.detail,
@@ -53,6 +65,12 @@ static enum exit_code check_chain(struct job *job)
         escape_print_message(stdout, path);
         printf(": %s\n", backup_summary(&report, line));
     }
+    job->is_incomplete = report.missing_shard_count > 0 || report.unreadable_count > 0;
+    if (job->is_incomplete)
+        printf("warning: the last file lacks %" PRIu64 " shards and %" PRIu64
+               " unreadable registers; an earlier export "
+               "may have them\n",
+               report.missing_shard_count, report.unreadable_count);
     return EXIT_CODE_OK;
 }
 
@@ -99,15 +117,15 @@ static void print_key(const struct allow_record *record, enum key_step step)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
     const bool is_refused = step == KEY_STEP_REMOVED || (record->is_removed && step != KEY_STEP_IN_USE);
-    printf("  %-8s %.16s  ",
-           is_refused               ? "refuse"
-           : step == KEY_STEP_STORE ? "admit"
-                                    : "keep",
-           public_key_print(&record->key, key));
+    static const char *const verbs[] = {
+        [KEY_STEP_NONE] = "keep", [KEY_STEP_STORE] = "admit", [KEY_STEP_IN_USE] = "keep", [KEY_STEP_REPLACED] = "omit"};
+    printf("  %-8s %.16s  ", is_refused ? "refuse" : verbs[step], public_key_print(&record->key, key));
     grant_print(stdout, record);
     if (step == KEY_STEP_IN_USE)
         printf("; warning: the export %s it, but it is in use here",
                record->is_removed ? "has removed" : "has changed");
+    if (step == KEY_STEP_REPLACED)
+        fputs("; that host has another key here", stdout);
     puts(step == KEY_STEP_REMOVED ? "; this cluster has removed it" : "");
 }
 
@@ -140,7 +158,7 @@ static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
     struct areg_backup_report report;
     char line[BACKUP_SUMMARY_BYTES];
     for (size_t i = 0; i < job->files.count; i++) {
-        const enum areg_error error = read_file(job, job->files.paths[i], admin->client, &report);
+        const enum areg_error error = read_file(job, i, admin->client, &report);
         if (!backup_has_reached_end(&report, error)) {
             const enum exit_code code =
                 call_fail_error(job->call, error, "%s; the restore is incomplete%s", report.detail,
@@ -149,7 +167,8 @@ static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
             return code;
         }
         call_say(job->call, "imported %s", backup_summary(&report, line));
-        if (error)
+        /* When a restore is repeated, the logs are further than its first files. */
+        if (error && (error != AREG_ESTALE || i + 1 == job->files.count))
             *skipped = call_fail_error(job->call, error, "%s", report.detail);
     }
     return EXIT_CODE_OK;
@@ -163,9 +182,13 @@ static enum exit_code carry_out(struct job *job)
         code = import_chain(job, &skipped);
     if (!code)
         code = restore_finish(&job->restore);
+    if (!code && !skipped && job->is_incomplete)
+        skipped = call_fail(job->call, EXIT_CODE_STOPPED,
+                            "the export lacks data; to fill in older values, import an earlier one with: areg import "
+                            "--keep-existing FILE...");
     if (!code)
         printf("restored: the pools, %s%s\n", job->restore.key_steps ? "the allow-list, and " : "and ",
-               skipped ? "the data except for the keys that are named above" : "the data");
+               skipped ? "the data except for what is named above" : "the data");
     return code ? code : skipped;
 }
 
@@ -228,8 +251,8 @@ const struct command command_restore = {
         "Without --yes, it only checks the files, and shows the pools and whom it will admit. An export is not\n"
         "signed, so read that list. Keys that the export has removed are refused, unless this command or a running\n"
         "host uses them. Keys are admitted last. To continue an interrupted restore, repeat the command.\n\n"
-        "Exit code: 0 done, 3 the export has no set-up, 5 the files are no chain, 9 --yes is missing; else as for\n"
-        "\"areg import\".",
+        "Exit code: 0 done, 3 the export has no set-up, 5 the files are no chain, 9 --yes is missing, 12 done, but\n"
+        "the export lacks data; else as for \"areg import\".",
     .examples = "  areg-reconfig restore /var/lib/areg-backup\n"
                 "  areg-reconfig restore sunday.areg monday.areg --yes\n",
     .word_count_min = 1,

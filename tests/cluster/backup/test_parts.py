@@ -10,7 +10,7 @@ import s3_harness
 from harness import must
 from library import areg
 
-NOT_FOUND, UNAVAILABLE, CONFLICT, DENIED, INCOMPLETE = 3, 4, 5, 7, 12
+USAGE, NOT_FOUND, UNAVAILABLE, CONFLICT, DENIED, INCOMPLETE = 2, 3, 4, 5, 7, 12
 VALUES = {b"ann/a": b"1", b"ann/b": b"22", b"anna": b"333", b"bob/a": b"4444"}
 RECORDS = [exports.numbered(number) for number in range(24)]
 
@@ -67,14 +67,40 @@ class Registers(unittest.TestCase):
         self.assertEqual(self.cluster.areg("import", self.next, "--prefix", "bob/", "--to", "x/").returncode, CONFLICT)
         must(self.cluster.areg("import", self.full, self.next))
 
+    def test_a_chain_gives_the_newest_value_and_a_mistake_changes_nothing(self) -> None:
+        self.fill(self.client)
+        self.client["ann/a"] = b"second"
+        del self.client["ann/b"]
+        must(self.cluster.areg("export", "--since", self.full, "-o", self.next))
+        must(self.cluster.areg("export", "--since", self.next, "-o", third := self.cluster.dir / "third.areg"))
+        exports.put_all(self.client, dict.fromkeys(VALUES, b"later"))
+        for words, exit_code in (
+            ([self.full, self.next, third, "--key", "ann/b"], NOT_FOUND), ([self.full, third], CONFLICT),
+            ([self.full, third, "--check"], CONFLICT), ([self.full, "--to", "x/"], USAGE),
+        ):  # fmt: skip
+            self.assertEqual(self.cluster.areg("import", *words).returncode, exit_code, words)
+            self.assertEqual({self.client[key] for key in VALUES}, {b"later"})
+        must(self.cluster.areg("import", self.full, self.next, "--key", "ann/a", "--to", "copy"))
+        del self.client["ann/a"]
+        must(self.cluster.areg("import", self.full, self.next, third, "--keep-existing", "--prefix", "ann/"))
+        self.assertEqual([self.client[key] for key in ("copy", "ann/a", "ann/b")], [b"second", b"second", b"later"])
+
+    def test_a_log_that_has_grown_does_not_leave_the_other_keys_at_the_first_file(self) -> None:
+        self.fill(self.client)
+        self.client["ann/a"] = b"second"
+        must(self.cluster.areg("export", "--since", self.full, "-o", self.next))
+        self.client.log("logs/ann").append(b"later")
+        self.assertEqual(self.cluster.areg("import", self.full, self.next).returncode, CONFLICT)
+        self.assertEqual(self.client["ann/a"], b"second")
+
     def test_encrypted_values_go_under_another_prefix_only_with_their_keys(self) -> None:
         application = with_value_keys(self.cluster)
         client = self.enterContext(areg.Client(application.seeds, timeout=30))
         self.fill(client)
-        refused = self.cluster.areg("import", self.full, "--to", "old/")
+        refused = self.cluster.areg("import", self.full, "--prefix=", "--to", "old/")
         self.assertEqual((refused.returncode, b"value keys" in refused.stderr), (DENIED, True), refused)
         self.assertEqual(list(self.client.list_keys("old/")), [])
-        must(application.areg("import", self.full, "--to", "old/"))
+        must(application.areg("import", self.full, "--prefix=", "--to", "old/"))
         self.assertEqual({key: client[b"old/" + key] for key in VALUES}, VALUES)
         self.assertEqual([record.data for record in client.log("old/logs/ann").read()], RECORDS)
         self.assertNotIn(b"4444", self.client["old/bob/a"])
@@ -120,6 +146,9 @@ class Buckets(unittest.TestCase):
             s3.put("photos/new", b"new").expect()
             self.assertEqual(programs.areg("import", file, "--bucket", "photos").returncode, CONFLICT)
             self.assertEqual(s3.keys("photos"), ["new"])
+            must(cluster.areg("export", "--since", file, "-o", later := cluster.dir / "later.areg"))
+            must(programs.areg("import", file, later, "--bucket", "photos", "--to", "anew"))
+            self.assertEqual(s3.keys("anew"), ["new"])
 
     def test_a_deleted_bucket_comes_back_while_the_others_stay_in_use(self) -> None:
         with s3_harness.new_cluster(1, "repl:1") as cluster:
@@ -155,6 +184,9 @@ class MissingShards(unittest.TestCase):
                 rows = listing(partial)
                 self.assertEqual({row["key"] for row in rows if row["state"] in ("value", "unchanged")}, readable)
                 self.assertNotIn("deleted", {row["state"] for row in rows})
+            with harness.Cluster(1, "repl:1", "partial-copy", sync="none", transactional=True) as other:
+                self.assertEqual(other.reconfig("restore", full, partial, "--yes").returncode, INCOMPLETE)
+                self.assertEqual(len(must(other.areg("ls")).stdout.splitlines()), len(values))
 
 
 if __name__ == "__main__":

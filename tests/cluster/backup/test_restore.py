@@ -67,7 +67,6 @@ class AllDisksLost(unittest.TestCase):
         must(site.reconfig("pool", "create", "scrap", "--code", "repl:3", "--shards", 1))
         must(site.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 2))
         must(site.reconfig("pool", "create", "objects", "--objects", "--code", "rs:3,1", "--shards", 2))
-        must(site.reconfig("pool", "delete", "scrap", "--yes"))
         must(site.reconfig("auto-rebuild", "1h"))
         shop = site.application("shop", "--role", "write", "--pool", "orders")
         thief = site.application("thief", "--role", "write")
@@ -79,8 +78,14 @@ class AllDisksLost(unittest.TestCase):
         must(site.areg("put", "setting", "1"))
         must(site.reconfig("allow", "del", "thief"))
         folder = site.dir / "backups"
+        must(site.areg("put", "--pool", "scrap", "key", "1"))
+        must(shop.areg("log", "append", "--pool", "orders", "log", "first"))
         must(site.areg("backup", folder, "--consistent"))
+        must(site.reconfig("pool", "delete", "scrap", "--yes"))
         must(shop.areg("txn", "--pool", "orders", "put", "a", "1", "put", "b", "2"))
+        must(shop.areg("log", "append", "--pool", "orders", "log", "second"))
+        for mistake in shop.areg("backup", folder, "--pool", "orders"), thief.areg("backup", folder):
+            self.assertIn(mistake.returncode, (REFUSED, DENIED), mistake)
         must(site.areg("backup", folder, "--consistent"))
         secrets = [path.read_bytes().split(b'secret = "')[1][:64] for path in site.dir.rglob("*.secret")]
         exported = b"".join(path.read_bytes() for path in folder.iterdir())
@@ -89,12 +94,14 @@ class AllDisksLost(unittest.TestCase):
 
         site.lose_all_disks()
         site.start_hosts("s1", "s2", "s3")
+        self.assertEqual(site.areg("backup", folder, "--keep", 1).returncode, REFUSED)
         plan = site.reconfig("restore", folder)
         self.assertEqual(plan.returncode, REFUSED, plan)
         self.assertRegex(plan.stdout, rb"admit .* shop, role write.*orders")
         self.assertRegex(plan.stdout, rb"refuse .* thief")
         self.assertEqual(list(site.pools()), ["default"])
-        must(site.reconfig("restore", folder, "--yes"))
+        for _ in range(2):
+            self.assertNotIn(b"pool compact", must(site.reconfig("restore", folder, "--yes")).stderr)
 
         self.assertEqual(site.pools(), pools)
         self.assertEqual(must(shop.areg("get", "--pool", "orders", "b")).stdout, b"2")
@@ -120,9 +127,12 @@ class AllDisksLost(unittest.TestCase):
             self.assertEqual(site.reconfig("restore", site.dir / f"{name}.areg", "--yes").returncode, exit_code)
         must(site.areg("import", self.file))
         self.assertEqual(writer.areg("get", "key").returncode, DENIED)
-        for _ in range(2):
-            must(site.reconfig("restore", self.file, "--yes"))
-            self.assertEqual(must(writer.areg("get", "key")).stdout, b"value")
+        must(site.reconfig("restore", self.file, "--yes"))
+        self.assertEqual(must(writer.areg("get", "key")).stdout, b"value")
+        with Site(1) as other:
+            other.start_hosts("s1")
+            self.assertRegex(must(other.reconfig("restore", self.file, "--yes")).stdout, rb"omit .* s1, role host")
+            must(other.reconfig("allow", "del", "s2"))
 
     def test_a_later_host_starts_from_the_folder_of_one_command(self) -> None:
         site = self.site

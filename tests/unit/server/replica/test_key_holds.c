@@ -164,6 +164,12 @@ static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_re
     assert_false(claims(&host, RIVAL));
     pauses(&host, OLD, 0);
     assert_true(claims(&host, RIVAL));
+    host.now_ms += PAUSE_MS_MAX;
+    const struct watch_request all = {.shard_count = MAP_SHARD + 1, .shows_versions = true};
+    assert_true(admits(&host, (struct request){MESSAGE_WATCH, .hold = {YOUNG, .time_ms = 100}, .watch = all}));
+    assert_false(claims(&host, RIVAL));
+    host.shard = MAP_SHARD;
+    assert_true(claims(&host, RIVAL));
     key_holds_fini(&host.holds);
 }
 
