@@ -188,7 +188,7 @@ struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view)
 
 uint64_t rebuild_last_ns(const struct map *map)
 {
-    return strcmp(map->author, REBUILD_AUTHOR) == 0 ? map->time_ns : 0;
+    return map && strcmp(map->author, REBUILD_AUTHOR) == 0 ? map->time_ns : 0;
 }
 
 /* ---------------------------------------------------------------- the hosts' rounds */

@@ -24,7 +24,7 @@ struct rebuild_outlook {
 };
 /** After hosts_take_facts(), of a view of all pools. */
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view);
-/** When hosts have removed a host, since 1970, if that is the map's latest edit; otherwise 0. */
+/** When hosts have removed a host, since 1970, if that is the map's latest edit; otherwise, or for NULL, 0. */
 uint64_t rebuild_last_ns(const struct map *map);
 
 /** Whether the rebuild is on, and this host is one of those that see to it. */

@@ -20,6 +20,7 @@ struct import {
     const char *listed_pool; /* NULL: all */
     bool is_check;
     bool is_list;
+    bool is_json;
     bool is_of_chain;
     uint64_t found; /* see note_value(); with --list: 1 if anything was printed */
 };
@@ -71,10 +72,11 @@ static bool goes_on(const struct areg_backup_report *report, void *arg)
 static void print_check(const struct areg_backup_report *report, enum areg_error error)
 {
     char line[BACKUP_SUMMARY_BYTES];
-    printf("%s: %s", error == AREG_ECORRUPT ? "damaged; intact are" : "intact", backup_summary(report, line));
+    printf("%s: %s%s", error == AREG_ECORRUPT ? "damaged; intact are" : "intact", backup_summary(report, line),
+           report->flags & AREG_EXPORT_HAS_SETUP ? ", with the set-up" : "");
     if (!report->pool[0])
         printf("; pools: those of the cluster file%s%s", report->named_pools[0] ? ", and " : "", report->named_pools);
-    puts(report->flags & AREG_EXPORT_HAS_SETUP ? "; with the set-up" : "");
+    putchar('\n');
 }
 
 static void print_outcome(const struct import *import, const struct areg_backup_report *report, enum areg_error error)
@@ -82,7 +84,7 @@ static void print_outcome(const struct import *import, const struct areg_backup_
     const struct call *call = import->call;
     const struct areg_import_options *options = &import->options;
     char line[BACKUP_SUMMARY_BYTES];
-    if (import->is_check && !call->flags.json)
+    if (import->is_check && !import->is_json)
         print_check(report, error);
     else if (!import->is_check && !(import->is_list && import->listed_pool))
         call_say(call, "%s %s", import->is_list ? "listed" : "imported", backup_summary(report, line));
@@ -277,6 +279,7 @@ static enum exit_code run_import(struct call *call)
     struct areg_key keys[FLAG_TEXT_ROOM];
     for (unsigned i = 0; i < names.count; i++)
         keys[i] = (struct areg_key){.key = names.at[i], .key_bytes = strlen(names.at[i])};
+    import.is_json = call->flags.json;
     import.listed_pool = call->flags.pool;
     import.options = (struct areg_import_options){
         .struct_bytes = sizeof import.options,

@@ -189,9 +189,10 @@ class Records(Case):
     def test_a_later_format_is_refused_and_unknown_flags_and_fields_are_ignored(self):
         later = write_export(self.dir / "later", [["areg-export", 2, "other fields"], ["end"]])
         self.assertIn(b"has format 2", self.run_areg(self.plain, 8, "import", later).stderr)
-        header = ["areg-export", 1, self.prefix, 0, 0, None, 0, 0, 0, "more"]
+        header = ["areg-export", 1, self.prefix, 0, 0, None, 0, 0, 0, 1 << 20, b"", "more"]
         value = ["put", self.a, [5000, 1], 1 << 20, None, b"1", None, None, "more"]
-        (client := self.connect(self.plain)).import_from(write_export(self.dir / "file", [header, value, ["end", 1]]))
+        file = write_export(self.dir / "file", [header, value, ["end", 0, "more"]])
+        (client := self.connect(self.plain)).import_from(file)
         self.assertGreater(client.stat(self.a).tag.z, 5000)
 
     def test_a_record_with_an_empty_key_or_an_impossible_tag_is_damage(self):
@@ -426,6 +427,7 @@ class Commands(Case):
         self.assertTrue(begin_ms - 1 <= document["begin_ms"] <= time.time() * 1000)
         counts = {"values": 1, "value_bytes": 5, "deleted": 2, "unchanged": 3, "file_bytes": second.stat().st_size}
         zeros = dict.fromkeys(["kept", "resumed", "plain", "unreadable", "damaged", "skipped"], 0)
+        zeros |= {"consistent": False, "has_setup": False, "missing_shards": 0, "pause_ms": 0}
         ids = {"id": f"{areg.check_export(second).id:016x}", "since": since, "begin_ms": document["begin_ms"]}
         self.assertEqual(document, {"v": 1, "problems": [], "error": None} | ids | counts | zeros)
         checked = self.run_areg(self.plain, 0, "import", "--check", second, "--json")

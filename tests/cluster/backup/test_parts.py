@@ -174,6 +174,7 @@ class MissingShards(unittest.TestCase):
             cluster.kill(*down)
             self.assertEqual(cluster.areg("export", "--timeout", 300, "-o", partial).returncode, UNAVAILABLE)
 
+            self.assertRegex(cluster.reconfig("status").stdout, rb"rescue .*--force\n.*areg export --partial")
             reads = {key: cluster.areg_begin("get", key, "--timeout", "3s") for key in map(bytes.decode, values)}
             readable = {key for key, read in reads.items() if harness.finish(read, 60).returncode == 0}
             self.assertTrue(0 < len(readable) < len(values))

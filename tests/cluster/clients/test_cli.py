@@ -258,7 +258,7 @@ class Usage(unittest.TestCase):
     def test_mistakes_are_met_with_the_nearest_right_thing(self):
         self.assertIn("did you mean put?", self.refused("pt", "k", "v"))
         self.assertIn("did you mean --timeout?", self.refused("get", "k", "--timeuot", "5"))
-        self.assertIn("get, put, del, stat, ls, watch, ping", self.refused("frobnicate"))
+        self.assertIn("get, put, del, stat, ls, du, watch, ping", self.refused("frobnicate"))
         self.assertIn("not supported by this version", self.refused("trace", "get", "k"))
         self.assertIn("missing argument", self.refused("get"))
         self.assertIn("unexpected argument", self.refused("stat", "a", "b"))

@@ -112,7 +112,7 @@ class Garbage(ObjectTest):
             self.write("a")
         self.upload("b")
         self.await_pool(bytes=2 * SMALL, uploads=1, held=False)
-        self.assertRegex(self.admin(0, "status"), r"pool media: healthy, repl:3, objects, .*\n"
+        self.assertRegex(self.admin(0, "status"), r"pool media: healthy, repl:3, objects, .*\n(  holds: .*\n)?"
                                                   r"  garbage: 600 KiB; open uploads: 1\n")
         self.assertRegex(self.admin(0, "pool", "list"), r"media +repl:3 +objects ")
         pools = json.loads(self.admin(0, "pool", "list", "--json"))["pools"]
