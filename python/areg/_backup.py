@@ -201,7 +201,7 @@ def import_from(
         if not names:
             raise ValueError("keys must be a list of at least one key")
         options.names = names  # The pointers do not keep them alive.
-        pointers = (ctypes.cast(name, ctypes.POINTER(ctypes.c_char)) for name in names)
+        pointers = (ctypes.cast(ctypes.c_char_p(name), ctypes.POINTER(ctypes.c_char)) for name in names)
         options.keys = (c.CKey * len(names))(*(c.CKey(at, len(name)) for at, name in zip(pointers, names)))
         options.key_count = len(names)
     return _Copy(c.lib.areg_import, file, options, progress, timeout)

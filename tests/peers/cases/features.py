@@ -246,7 +246,8 @@ def case_instant(bench: Comparison) -> None:
         with bench.areg("instant", UP="--transactional --shards 16").fresh() as cluster:
             run(*cluster.lab("bench", *keys, "--clients", 2, "--depth", 256, "--ops", 1, "--timeout", "60s"))
             cluster.settle()
-            sides = bench.in_turns({"consistent": ["--consistent"], "usual": []}, export)
+            flags: dict[str, list[str]] = {"consistent": ["--consistent"], "usual": []}
+            sides = bench.in_turns(flags, export)
     bench.add_sides(f"export --consistent, {bench.options.keys:,} keys", "seconds", "seconds", sides, at_most=1.5)
     bench.add_sides("the slowest write meanwhile", "ms", "ms", sides)
     bench.add("its pause", "ms", [max(column(sides["consistent"], "pause_ms"))], at_most=1000)

@@ -140,18 +140,22 @@ static void the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value
 static void operations_take_no_further_round_while_members_are_known_to_be_down(void **state)
 {
     (void)state;
-    struct calm calm;
-    begin(&calm, "ec:3+2", SIM_POOL_PLAIN);
-    for (uint32_t down_count = 0; down_count <= 2; down_count++) {
-        if (down_count > 0) {
-            calm_crash_host(&calm, down_count);
-            miss_hosts(&calm);
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        struct calm calm;
+        calm_init(&calm,
+                  &(struct calm_options){.code = "ec:3+2", .seed = seed, .client_count = 2, .has_repairs = true});
+        for (uint32_t down_count = 0; down_count <= 2; down_count++) {
+            if (down_count > 0) {
+                calm_crash_host(&calm, down_count);
+                calm_do(&calm, 1, CLIENT_GET, 0, 0); /* The reader must miss it, too. */
+                miss_hosts(&calm);
+            }
+            assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->rounds, 2);
+            calm_idle(&calm, SECOND);
+            assert_int_equal(calm_do(&calm, 1, CLIENT_GET, 0, 0)->rounds, 1);
         }
-        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->rounds, 2);
-        calm_idle(&calm, SECOND);
-        assert_int_equal(calm_do(&calm, 1, CLIENT_GET, 0, 0)->rounds, 1);
+        calm_fini(&calm);
     }
-    calm_fini(&calm);
 }
 
 static void a_reader_that_keeps_meeting_new_values_takes_one_round(void **state)
