@@ -166,6 +166,7 @@ static void read_store(struct task *task, const struct task_turn *turn, struct s
 const struct task_type usage_task = {
     .name = "usage",
     .state_bytes = sizeof(struct usage),
+    .needs_serving = true,
     .fini = fini,
     .load = load,
     .read = read_store,

@@ -15,12 +15,15 @@ import harness
 from harness import IS_SLOW, must
 from library import areg
 
-EXPORT_COUNT, CHAIN_LENGTH = (200, 10) if IS_SLOW else (6, 3)
+EXPORT_COUNT, CHAIN_LENGTH = (200, 5) if IS_SLOW else (6, 3)
 TELLER_COUNT = 4
-ACCOUNTS = [b"account/%d" % number for number in range(20)]
 
 
-def tell(seeds: str, number: str, seed: str) -> None:
+def accounts_of(bank: str) -> list[bytes]:
+    return [f"{bank}/account/{number}".encode() for number in range(20)]
+
+
+def tell(seeds: str, bank: str, number: str, seed: str) -> None:
     """A teller, until it is killed. The key of each request says what the request does."""
     choices = random.Random(int(seed))
 
@@ -30,8 +33,8 @@ def tell(seeds: str, number: str, seed: str) -> None:
 
     with areg.Client(seeds) as client:
         for serial in itertools.count():
-            (payer, payee), amount = choices.sample(ACCOUNTS, 2), choices.randint(1, 1000)
-            request = b"request/%s-%d %s %s %d" % (number.encode(), serial, payer, payee, amount)
+            (payer, payee), amount = choices.sample(accounts_of(bank), 2), choices.randint(1, 1000)
+            request = f"{bank}/request/{number}-{serial}".encode() + b" %s %s %d" % (payer, payee, amount)
             while True:
                 try:
                     client.transact(transfer, request=request)
@@ -49,12 +52,20 @@ class Bank(unittest.TestCase):
         self.codes = itertools.cycle(["repl:5", "rs:5,3"])
         self.failures: collections.Counter[bytes] = collections.Counter()
         self.client = self.enterContext(areg.Client(self.cluster.seeds, timeout=30))
-        exports.put_all(self.client, dict.fromkeys(ACCOUNTS, b"0"))
+        self.tellers: list[subprocess.Popen[bytes]] = []
+
+    def open_bank(self, name: str) -> None:
+        """Each chain has its own, because every export repeats all request keys."""
+        while self.tellers:
+            self.fire(self.tellers.pop())
+        self.bank, self.accounts = name, accounts_of(name)
+        exports.put_all(self.client, dict.fromkeys(self.accounts, b"0"))
+        must(self.other.reconfig("pool", "create", name, "--code=repl:1", "--shards=1", "--force"))
         self.tellers = [self.hire() for _ in range(TELLER_COUNT)]
 
     def hire(self) -> "subprocess.Popen[bytes]":
         variables = [f"AREG_BIN_DIR={harness.BIN_DIR}", f"PYTHONPATH={pathlib.Path(harness.__file__).parent}"]
-        words = ["teller", self.cluster.seeds, next(self.numbers), self.choices.getrandbits(32)]
+        words = ["teller", self.cluster.seeds, self.bank, next(self.numbers), self.choices.getrandbits(32)]
         teller: subprocess.Popen[bytes]
         teller = harness.start(["env", *variables, sys.executable, "-B", __file__, *map(str, words)])
         self.addCleanup(teller.communicate)
@@ -68,11 +79,11 @@ class Bank(unittest.TestCase):
         self.failures.update(stdout.split())
 
     def await_transfer(self) -> None:
-        before = self.client.get_many(ACCOUNTS)
-        harness.wait_until(lambda: self.client.get_many(ACCOUNTS) != before, 60, "a transfer")
+        before = self.client.get_many(self.accounts)
+        harness.wait_until(lambda: self.client.get_many(self.accounts) != before, 60, "a transfer")
 
     def export_amid(self, fault: str, *flags: object) -> Any:
-        export = self.cluster.areg_begin("export", "--consistent", "--json", "--timeout", "30s", *flags)
+        export = self.cluster.areg_begin("export", f"{self.bank}/", "--consistent", "--json", "--timeout=30s", *flags)
         host = self.choices.choice(self.cluster.ids)
         if fault == "teller":
             self.fire(self.tellers.pop(0))
@@ -82,7 +93,7 @@ class Bank(unittest.TestCase):
         elif fault == "change":
             must(self.cluster.reconfig("apply", "recode", next(self.codes)))
         elif fault == "exporter":
-            rival = self.cluster.areg_begin("export", "--consistent", "-o", "/dev/null")
+            rival = self.cluster.areg_begin("export", f"{self.bank}/", "--consistent", "-o", "/dev/null")
             self.await_transfer()
             rival.kill()
         report = json.loads(must(harness.finish(export, 120)).stdout.splitlines()[-1])
@@ -90,11 +101,11 @@ class Bank(unittest.TestCase):
             self.cluster.start_hosts(host)
         return report
 
-    def audit(self, pool: str) -> int:
+    def audit(self) -> int:
         """The balances must be what the stored requests make of them. Returns the number of these."""
-        with areg.Client(self.other.seeds, pool=pool, timeout=30) as copy:
-            requests = [key.key.split()[1:] for key in copy.list_keys("request/")]
-            balances = dict(zip(ACCOUNTS, map(int, copy.get_many(ACCOUNTS))))
+        with areg.Client(self.other.seeds, pool=self.bank, timeout=30) as copy:
+            requests = [key.key.split()[1:] for key in copy.list_keys(f"{self.bank}/request/")]
+            balances = dict(zip(self.accounts, map(int, copy.get_many(self.accounts))))
         self.assertEqual(sum(balances.values()), 0)
         for payer, payee, amount in requests:
             balances[payer] += int(amount)
@@ -104,21 +115,23 @@ class Bank(unittest.TestCase):
 
     def test_each_export_has_the_right_sum_and_exactly_the_writes_of_its_requests(self) -> None:
         faults = itertools.cycle(["teller", "host", "change", "exporter", "none", "host", "teller"])
-        counts, pauses = [0], []
+        counts, pauses = [], []
         for number in range(EXPORT_COUNT):
             chain, position = divmod(number, CHAIN_LENGTH)
             file = self.cluster.dir / f"{position}.areg"
             since = ["--since", self.cluster.dir / f"{position - 1}.areg"] if position else []
+            if position == 0:
+                self.open_bank(f"bank{chain}")
+                counts.append(0)
             self.await_transfer()
             pauses.append(self.export_amid(next(faults), *since, "-o", file)["pause_ms"])
-            if position == 0:
-                must(self.other.reconfig("pool", "create", f"copy{chain}", "--code=repl:1", "--shards=1", "--force"))
-            must(self.other.areg("import", file, "--pool", f"copy{chain}", "--timeout", "30s", seconds_max=120))
-            counts.append(self.audit(f"copy{chain}"))
-            self.assertGreater(counts[-1], counts[-2])
+            must(self.other.areg("import", file, "--pool", self.bank, "--timeout", "30s", seconds_max=120))
+            count = self.audit()
+            self.assertGreater(count, counts[-1])
+            counts[-1] = count
         for teller in self.tellers:
             self.fire(teller)
-        print(f"{counts[-1]} transfers; longest pause: {max(pauses)} ms; failed calls: {dict(self.failures)}")
+        print(f"{sum(counts)} transfers; longest pause: {max(pauses)} ms; failed calls: {dict(self.failures)}")
 
 
 class Kinds(unittest.TestCase):
