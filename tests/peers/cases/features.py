@@ -239,12 +239,15 @@ def case_instant(bench: Comparison) -> None:
             finally:
                 writers.terminate()
             writes = json.loads(writers.communicate()[0])["write"]
+        if report["values"] != bench.options.keys:
+            fail(f"the export has {report['values']} values")
         return {"seconds": seconds, "pause_ms": report["pause_ms"], "ms": writes["max_ns"] / 1e6,
                 "failed": writes["failed"] + writes["unknown"]}  # fmt: skip
 
     with tempfile.TemporaryDirectory(dir=PEERS_TMP) as folder:
         with bench.areg("instant", UP="--transactional --shards 16").fresh() as cluster:
-            run(*cluster.lab("bench", *keys, "--clients", 2, "--depth", 256, "--ops", 1, "--timeout", "60s"))
+            fill = "--no-fill", "--dist", "in-turn", "--ops", bench.options.keys, "--timeout", "60s"
+            run(*cluster.lab("bench", *keys, *fill, "--clients", 1, "--depth", 512))
             cluster.settle()
             flags: dict[str, list[str]] = {"consistent": ["--consistent"], "usual": []}
             sides = bench.in_turns(flags, export)
