@@ -196,7 +196,8 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             must(new.areg("export", "--consistent", "-o", file))
             self.assertIn(b"with the set-up", must(new.areg("import", "--check", file)).stdout)
             must(new.areg("del", "--pool", "orders", "a"))
-            self.restart(cluster, self.old, "s1")
+            self.install(self.old)
+            must(old.reconfig("host", "add", *cluster.add_hosts("s6")))
             must(old.areg("import", file))
             application.check(self.old)
 
