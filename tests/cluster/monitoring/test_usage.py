@@ -18,6 +18,7 @@ class Usage(unittest.TestCase):
             for key, size in (SIZES | {"deleted": 100}).items():
                 must(self.cluster.areg("put", "--pool", pool, key, stdin=bytes(size)))
             must(self.cluster.areg("del", "--pool", pool, "deleted"))
+        must(self.cluster.reconfig("repair"))  # A write may have ended before it has reached its last member.
 
     def du(self, *words: str) -> Any:
         document = json.loads(must(self.cluster.areg("du", "--json", *words)).stdout)
