@@ -84,7 +84,7 @@ static enum areg_error next_of_call(struct listing *listing, struct listed_key *
     return AREG_OK;
 }
 
-/* A partial export goes on without the shards that have become silent. False: there are none. */
+/* A partial export lists again, without the shards that have become silent. Returns false if all shards answer. */
 static bool list_others(struct listing *listing)
 {
     struct backup *backup = listing->backup;

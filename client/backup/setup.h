@@ -14,8 +14,7 @@ struct cluster_setup {
     struct allow_list *list;           /* one reference; NULL: the cluster has no keys */
 };
 
-/** After backup_map(): ask the cluster. `*encoded` is counted, and stays empty if the client's key is not an admin's.
- */
+/** After backup_map(): ask the cluster. `*encoded` is counted, and stays empty without an admin's key. */
 bool setup_take(struct backup *backup, struct slice *encoded);
 /** AREG_EINVAL, AREG_ENOMEM. Call setup_fini() in any case. */
 enum areg_error setup_decode(struct slice encoded, struct cluster_setup *setup) MUST_USE;

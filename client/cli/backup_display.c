@@ -224,7 +224,6 @@ const char *backup_summary(const struct areg_backup_report *report, char line[BA
     return line;
 }
 
-/* Whether the call has gone through the whole file, with or without problems. */
 bool backup_has_reached_end(const struct areg_backup_report *report, enum areg_error error)
 {
     const bool is_skip = error == AREG_ESTALE || error == AREG_EINVAL || error == AREG_EACCES;
@@ -252,7 +251,9 @@ void backup_display_pass_signal(enum areg_error error)
     }
 }
 
-bool backup_is_worth_repeating(enum areg_error error)
+const char *backup_how_to_continue(enum areg_error error)
 {
-    return error == AREG_EUNAVAIL || error == AREG_ECANCELED || error == AREG_EFULL;
+    if (error == AREG_EFULL)
+        return ". Free some space, then repeat the command";
+    return error == AREG_EUNAVAIL || error == AREG_ECANCELED ? ". To continue, repeat the command" : "";
 }

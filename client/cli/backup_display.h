@@ -34,7 +34,7 @@ void backup_display_pass_signal(enum areg_error error);
 const char *backup_summary(const struct areg_backup_report *report, char line[BACKUP_SUMMARY_BYTES]);
 /** Whether the call has gone through the whole file, with or without problems. */
 bool backup_has_reached_end(const struct areg_backup_report *report, enum areg_error error);
-/** Whether the same command continues after this error. */
-bool backup_is_worth_repeating(enum areg_error error);
+/** A sentence to append to the message of this error; "" if the same command cannot continue after it. */
+const char *backup_how_to_continue(enum areg_error error);
 
 #endif

@@ -237,8 +237,7 @@ static void sign(struct map *edited, const struct host_set *lost, uint64_t wall_
                         edited->hosts[i].address);
 }
 
-/* Several hosts may try this at once. The write is conditional, so one succeeds, and the others see its map next time.
- */
+/* Several hosts may try this at once. The write is conditional, so only one of them succeeds. */
 static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view, const struct host_set *lost,
                         char news[REBUILD_WHY_BYTES])
 {

@@ -71,9 +71,10 @@ class Proxy:
         self._marker = None
         self._stalled = ()
         self._bytes_per_second = None  # of each connection, each way
+        self._delay_seconds = 0.0  # each way
         self._flips = []  # (direction, offset, bit), for the next bytes in that direction
         self._changes = {}  # direction -> function, for the next connection
-        self._barred_pid = None
+        self._barred_pids = ()
         self.accepted_count = 0
         self._lock = threading.Lock()  # held for everything but waiting
         self._incoming = {}  # descriptor -> the flow that it is the source of
@@ -123,16 +124,21 @@ class Proxy:
         with self._lock:
             self._bytes_per_second = bytes_per_second
 
-    def bar(self, pid: int) -> None:
-        """End all connections, and accept none from this process: a firewall between it and the host."""
+    def delay(self, seconds: float) -> None:
+        """Pass bytes on after this time, or at most twice that, each way."""
         with self._lock:
-            self._barred_pid = pid
+            self._delay_seconds = seconds
+
+    def bar(self, *pids: int) -> None:
+        """End all connections, and accept none from these processes: a firewall between them and the host."""
+        with self._lock:
+            self._barred_pids = pids
         self.cut()
 
     def heal(self):
         """No longer stall, slow, flip or bar anything."""
         with self._lock:
-            self._barred_pid = None
+            self._barred_pids = ()
             self._flips.clear()
             self._stalled = ()
             self._bytes_per_second = None
@@ -189,7 +195,7 @@ class Proxy:
     def _accept(self):
         with contextlib.suppress(OSError):  # it may be gone already
             client, source = self._listener.accept()
-            if self._barred_pid and _has_socket(self._barred_pid, _inode_of(source, client.getsockname())):
+            if any(_has_socket(pid, _inode_of(source, client.getsockname())) for pid in self._barred_pids):
                 client.close()
                 return
             self.accepted_count += 1
@@ -224,7 +230,8 @@ class Proxy:
         else:
             is_held_up = incoming.pending or incoming in self._slowed or incoming.direction in self._stalled
             events = 0 if is_held_up or incoming.is_ended else select.EPOLLIN
-            if self._outgoing[end.fileno()].pending:
+            outgoing = self._outgoing[end.fileno()]
+            if outgoing.pending and not (self._delay_seconds and outgoing in self._slowed):
                 events |= select.EPOLLOUT
         self._poll.modify(end, events)
 
@@ -269,12 +276,13 @@ class Proxy:
         if not data:
             self._end(flow)
             return
-        if rate:
-            self._slowed[flow] = time.monotonic() + len(data) / rate
+        if rate or self._delay_seconds:
+            self._slowed[flow] = time.monotonic() + (len(data) / rate if rate else self._delay_seconds)
         if self._marker and flow.direction == TO_HOST and self._marker in data:
             flow.is_forgotten = True
         if not flow.is_forgotten:
             flow.pending = self._spoil(flow, data)
+        if flow.pending and not self._delay_seconds:
             with contextlib.suppress(BlockingIOError):
                 flow.pending = flow.pending[flow.sink.send(flow.pending) :]
         if rate or flow.pending:
@@ -307,6 +315,7 @@ class Proxy:
         for flow in [flow for flow, free_at in self._slowed.items() if free_at <= now]:
             del self._slowed[flow]
             self._watch(flow.source)
+            self._watch(flow.sink)
         return min(self._slowed.values()) - now if self._slowed else None
 
 

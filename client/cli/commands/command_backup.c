@@ -63,7 +63,7 @@ static void count_key(const struct areg_export_entry *entry, void *arg)
     ((struct content *)arg)->key_count += strcmp(entry->state, "deleted") != 0;
 }
 
-/* `*found` changes only if it is. */
+/* Sets `*found` only for an intact file. */
 static bool is_intact(struct job *job, const char *path, struct content *found)
 {
     struct content content = {.display = backup_display_begin(job->call, NULL, path)};

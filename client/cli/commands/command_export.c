@@ -42,7 +42,7 @@ enum exit_code cli_fail_export(const struct call *call, const struct areg_backup
     if (!path)
         return call_fail_error(call, error, "%s; the output is incomplete%s", report->detail, remedy);
     return call_fail_error(call, error, "%s; %s was not replaced%s%s", report->detail, path,
-                           backup_is_worth_repeating(error) ? ". To continue, repeat the command" : "", remedy);
+                           backup_how_to_continue(error), remedy);
 }
 
 /* A prefix that matches nothing is often the name of the output. */

@@ -188,13 +188,11 @@ static enum exit_code check_part(struct import *import, const char *path)
 static enum exit_code fail_import(const struct import *import, const struct areg_backup_report *report,
                                   enum areg_error error)
 {
-    const char *remedy = error == AREG_EFULL ? "; the import is incomplete. Free some space, then repeat the command"
-                                             : "; the import is incomplete. To continue, repeat the command";
+    const char *remedy = import->client ? backup_how_to_continue(error) : "";
     if (error == AREG_ENOTFOUND)
-        remedy = "; to see what it has, use --list";
-    else if (!backup_is_worth_repeating(error) || !import->client)
-        remedy = "";
-    return call_fail_error(import->call, error, "%s%s", report->detail, remedy);
+        return call_fail_error(import->call, error, "%s; to see what it has, use --list", report->detail);
+    return call_fail_error(import->call, error, "%s%s%s", report->detail, remedy[0] ? "; the import is incomplete" : "",
+                           remedy);
 }
 
 /*

@@ -193,7 +193,6 @@ struct peer_row {
     char prefixes[GRANT_PREFIX_COUNT_MAX * (4 * GRANT_PREFIX_BYTES_MAX + 4)]; /* enough if every byte is escaped */
 };
 
-/* "app/", "tmp/" in pool "videos" */
 static void fill_row(const struct allow_record *record, struct peer_row *row)
 {
     snprintf(row->name, sizeof row->name, "%s", record->name);

@@ -160,9 +160,8 @@ static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
     for (size_t i = 0; i < job->files.count; i++) {
         const enum areg_error error = read_file(job, i, admin->client, &report);
         if (!backup_has_reached_end(&report, error)) {
-            const enum exit_code code =
-                call_fail_error(job->call, error, "%s; the restore is incomplete%s", report.detail,
-                                backup_is_worth_repeating(error) ? ". To continue, repeat the command" : "");
+            const enum exit_code code = call_fail_error(job->call, error, "%s; the restore is incomplete%s",
+                                                        report.detail, backup_how_to_continue(error));
             backup_display_pass_signal(error);
             return code;
         }

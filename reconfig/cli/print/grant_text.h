@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-/** Its prefixes and pools. */
+/** Its prefixes and pools: "app/", "tmp/" in pool "videos". */
 void grant_print_limits(FILE *to, const struct grant_limits *limits);
 /** Its name, role and limits. */
 void grant_print(FILE *to, const struct allow_record *record);

@@ -12,6 +12,7 @@ from typing import Any
 
 import exports
 import harness
+import proxy
 from harness import IS_SLOW, must
 from library import areg
 
@@ -132,6 +133,21 @@ class Bank(unittest.TestCase):
         for teller in self.tellers:
             self.fire(teller)
         print(f"{sum(counts)} transfers; longest pause: {max(pauses)} ms; failed calls: {dict(self.failures)}")
+
+    def test_an_exporter_with_a_round_trip_of_40_ms_finds_an_instant_beside_near_tellers(self) -> None:
+        self.open_bank("bank")
+        relays = {host: self.enterContext(proxy.Proxy(int(address.rpartition(":")[2])))
+                  for host, address in self.cluster.addresses.items()}  # fmt: skip
+        for relay in relays.values():
+            relay.delay(0.02)
+        distant = self.cluster.with_programs(self.cluster.bin_dir)
+        distant.addresses = {host: f"{host}@{relay.address}" for host, relay in relays.items()}
+        distant.seeds = distant.where()
+        self.await_transfer()
+        must(distant.areg("export", "bank/", "--consistent", "-o", file := self.cluster.dir / "distant.areg"))
+        self.assertTrue(all(relay.accepted_count for relay in relays.values()))
+        must(self.other.areg("import", file, "--pool", self.bank))
+        self.assertGreater(self.audit(), 0)
 
 
 class Kinds(unittest.TestCase):

@@ -118,6 +118,13 @@ class Registers(unittest.TestCase):
         text = must(self.cluster.areg("import", "--list", self.full)).stdout
         self.assertEqual((text.count(b"\n"), b"\x1b" in text), (len(VALUES) + 2, False))
 
+    def test_a_list_of_one_pool_has_only_its_keys(self) -> None:
+        must(self.cluster.reconfig("pool", "create", "other", "--code=repl:1", "--shards=1", "--force"))
+        must(self.cluster.areg("put", "--pool", "other", "inside", "1"))
+        self.fill(self.client)
+        self.assertEqual([row["key"] for row in listing(self.full, "--pool", "other")], ["inside"])
+        self.assertEqual(self.cluster.areg("import", "--list", self.full, "--pool", "none").returncode, NOT_FOUND)
+
 
 class Buckets(unittest.TestCase):
     def restore_bucket(self, cluster: Any, programs: Any) -> None:

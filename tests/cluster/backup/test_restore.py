@@ -1,11 +1,13 @@
 """areg-reconfig restore: a new cluster gets the pools, the data and the keys of one that has lost all disks."""
 
+import contextlib
 import json
 import shutil
 import subprocess
 import unittest
 from typing import Any
 
+import exports
 import harness
 import s3_harness
 from harness import must
@@ -150,7 +152,24 @@ class AllDisksLost(unittest.TestCase):
         self.assertEqual(must(site.areg("get", "key")).stdout, b"value")
 
 
-class FewerHosts(unittest.TestCase):
+class SmallerCluster(unittest.TestCase):
+    def test_a_restore_on_full_hosts_says_to_make_room_and_then_continues(self) -> None:
+        with contextlib.ExitStack() as stack:
+            old = stack.enter_context(harness.Cluster(1, "repl:1", "restore", sync="none", secure=False))
+            values = {b"%d" % number: bytes(1 << 20) for number in range(90)}
+            exports.put_all(stack.enter_context(areg.Client(old.seeds, timeout=30)), values)
+            must(old.areg("export", "-o", file := old.dir / "all.areg"))
+            new = stack.enter_context(harness.Clients("restore-full", secure=False))
+            (settings := new.dir / "quota.conf").write_text('storage = { quota = "64 MiB"; };\n')
+            flags = "--sync", "none", "-c", str(settings)
+            host = harness.start_genesis(stack, new, exports.free_addresses("s1"), *flags, code="repl:1")["s1"]
+            stopped = new.reconfig("restore", file, "--yes")
+            self.assertEqual((stopped.returncode, b"Free some space" in stopped.stderr), (1, True), stopped)
+            host.set_quota(settings, "1 GiB")
+            harness.wait_until(lambda: new.areg("put", "0", stdin=values[b"0"]).returncode == 0, 30, "there is room")
+            must(new.reconfig("restore", file, "--yes"))
+            self.assertEqual(len(must(new.areg("ls")).stdout.split()), len(values))
+
     def test_pools_that_need_more_hosts_get_a_smaller_code(self) -> None:
         with harness.Cluster(5, "rs:5,3", "restore", sync="none", secure=False) as old:
             must(old.reconfig("pool", "create", "wide", "--code", "ec:3+2", "--plain", "--shards", 2))

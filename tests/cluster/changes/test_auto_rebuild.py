@@ -8,6 +8,7 @@ import unittest
 from typing import Any
 
 import harness
+import proxy
 from harness import must
 
 AFTER_SECONDS = 10  # the shortest time
@@ -20,13 +21,14 @@ def status(cluster: Any) -> Any:
 
 
 class AutoRebuild(unittest.TestCase):
-    def assert_nothing_moves(self, cluster: Any, obstacle: str) -> None:
-        """For the set time, and two rounds of the hosts more."""
+    def assert_nothing_moves(self, cluster: Any, obstacle: str) -> int:
+        """For the set time, and two rounds of the hosts more. Returns the map's serial."""
         serial = status(cluster)["map"]["serial"]
         harness.wait_until(lambda: obstacle in status(cluster)["auto_rebuild"]["obstacle"], 30, obstacle)
         must(cluster.reconfig("top", "--json", "--interval", "1s", "--count", AFTER_SECONDS + 2 * ROUND_SECONDS))
         self.assertEqual(status(cluster)["map"]["serial"], serial)
         self.assertIn(obstacle, cluster.reconfig("status").stdout.decode())
+        return int(serial)
 
     def replace_a_dead_host(self) -> None:
         with harness.Cluster(8, "rs:5,3", "rebuild", shards=8, spare=False, sync="none", metrics=True) as cluster:
@@ -51,11 +53,23 @@ class AutoRebuild(unittest.TestCase):
             load.end()
 
     def sit_out_an_outage(self) -> None:
-        with harness.Cluster(8, "repl:7", "rebuild-outage", shards=2, spare=False, sync="none") as cluster:
+        """The three hosts that are cut off go on running, and see the five others as down."""
+        pool = dict(code="repl:7", shards=2, on=[f"s{number}" for number in range(1, 8)])
+        with proxy.ProxiedCluster("rebuild-outage", hosts=8, **pool) as cluster:
+            must(cluster.reconfig("pool", "set", "default", "--on", "all"))
             must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
-            cluster.kill("s6", "s7", "s8")
+            cut_off = "s6", "s7", "s8"
+            for host, relay in cluster.proxies.items():
+                if host in cut_off:
+                    relay.stall()
+                else:
+                    relay.bar(*(cluster.hosts[other].process.pid for other in cut_off))
             must(cluster.areg("put", "key", "value"))
-            self.assert_nothing_moves(cluster, "outage")
+            serial = self.assert_nothing_moves(cluster, "outage")
+            for relay in cluster.proxies.values():
+                relay.heal()
+            harness.wait_until(cluster.is_complete, 60, "all hosts are back")
+            self.assertEqual(status(cluster)["map"]["serial"], serial)
 
     def lack_the_room(self) -> None:
         with harness.Clients("rebuild-room") as cluster, contextlib.ExitStack() as stack:
