@@ -365,6 +365,8 @@ AREG_API enum areg_error areg_stat(struct areg_client *client, const void *key, 
                                    uint64_t *value_bytes) AREG_MUST_USE;
 /** The detail line of the handle's last blocking call or areg_submit(), never NULL; lent until the next one. */
 AREG_API const char *areg_detail(const struct areg_client *client);
+/** Whether the handle encrypts all that it writes. Since 0.3.0. */
+AREG_API bool areg_has_value_keys(const struct areg_client *client);
 
 /** One listed key; lent to the callback until it returns. */
 typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag, void *arg);
@@ -983,6 +985,7 @@ struct areg_object_info {
 #define AREG_OBJECT_AFTER 4u          /* a listing leaves out `start` itself */
 #define AREG_OBJECT_NOW 8u            /* collect replaced objects, too, although readers may still use them */
 #define AREG_OBJECT_ABORT_UPLOADS 16u /* abort and collect all open uploads */
+#define AREG_OBJECT_IF_METADATA 32u   /* delete: AREG_ESTALE unless the object has `metadata`; since 0.3.0 */
 
 /** All is copied. */
 struct areg_object_options {
@@ -993,7 +996,7 @@ struct areg_object_options {
     size_t metadata_bytes;
     const void *label; /* likewise, but the label of an upload in parts does not pass to its object */
     size_t label_bytes;
-    const struct areg_id *base; /* commit, complete, delete, open: AREG_ESTALE unless this is the object's id */
+    const struct areg_id *base; /* commit, complete, update, delete, open: AREG_ESTALE for another id */
     /* Only with AREG_OBJECT_HAS_SIZE. Writing: any other size is refused. Reading: read ahead up to this offset. */
     uint64_t size_bytes;
     uint64_t piece_count_max; /* pieces of 4 MiB under way, 1..8: fewer need less memory; 0 = 8 */
@@ -1047,6 +1050,12 @@ AREG_API enum areg_error areg_object_read(struct areg_object *object, uint64_t o
 AREG_API const struct areg_object_info *areg_object_info(const struct areg_object *object);
 /** Without a commit, this aborts the upload, which may take 2 s. NULL is allowed. */
 AREG_API void areg_object_close(struct areg_object *object);
+/**
+ * Replace the metadata or the label, or both. The data, the id and the time stay. AREG_ENOTFOUND: there is no object.
+ * Since 0.3.0.
+ */
+AREG_API enum areg_error areg_object_update(struct areg_client *client, const void *name, size_t name_bytes,
+                                            const struct areg_object_options *options) AREG_MUST_USE;
 /** AREG_ENOTFOUND: there is no object. */
 AREG_API enum areg_error areg_object_delete(struct areg_client *client, const void *name, size_t name_bytes,
                                             const struct areg_object_options *options) AREG_MUST_USE;
@@ -1169,6 +1178,7 @@ enum areg_call_kind {
     AREG_CALL_UPLOAD_COMPLETE = 58, /* upload, parts -> object */
     AREG_CALL_UPLOAD_ABORT = 59,    /* upload */
     AREG_CALL_UPLOAD_LIST = 60,     /* as AREG_CALL_OBJECT_LIST */
+    AREG_CALL_OBJECT_UPDATE = 61,
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */
@@ -1283,7 +1293,7 @@ AREG_API bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struc
 AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
                                           const void *data, size_t data_bytes) AREG_MUST_USE;
 /*
- * These three resume the paused call of an object. AREG_EINVAL, AREG_ETOOBIG, AREG_ENOMEM: the call stays as it is.
+ * These four resume the paused call of an object. AREG_EINVAL, AREG_ETOOBIG, AREG_ENOMEM: the call stays as it is.
  */
 /** Append up to `room_bytes`. They are copied, unless `data` is `room` itself. */
 AREG_API enum areg_error areg_call_write(struct areg_client *client, struct areg_call *call, const void *data,
@@ -1294,6 +1304,11 @@ AREG_API enum areg_error areg_call_commit(struct areg_client *client, struct are
 /** The call pauses with some of the bytes from `offset` on, perhaps more than wanted; with none only at the end. */
 AREG_API enum areg_error areg_call_read(struct areg_client *client, struct areg_call *call, uint64_t offset,
                                         uint64_t wanted_bytes) AREG_MUST_USE;
+/**
+ * Free the memory of the pieces, as before a long wait; `data` and `room` become invalid. A writer first stores its
+ * full pieces. If no other piece has begun, it pauses without room, until an areg_call_write() of 0 bytes. Since 0.3.0.
+ */
+AREG_API enum areg_error areg_call_release(struct areg_client *client, struct areg_call *call) AREG_MUST_USE;
 /**
  * Make a call end: with AREG_ECANCELED, or with its own outcome if it was done or writing. No lease is left behind: a
  * release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended. A commit

@@ -299,6 +299,8 @@ static const struct plant_info plants[] = {
                                    .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_OBJECT_COMPLETE_BLIND] = {"object-complete-blind", "a repeated complete succeeds with any parts",
                                      .objects = SIM_OBJECTS_PARTS, .has_own_test = true},
+    [PLANT_OBJECT_DELETE_BLIND] = {"object-delete-blind", "a delete ignores its condition on the metadata",
+                                   .objects = SIM_OBJECTS_UPDATES, .has_own_test = true},
     [PLANT_COLLECT_READ_FIRST] = {"collect-read-first", "the collector reads the name before it lists the pieces",
                                   .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_COLLECT_OPEN_UPLOAD] = {"collect-open-upload", "the collector deletes the pieces of an open upload",

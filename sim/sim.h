@@ -111,7 +111,8 @@ enum sim_objects {
     SIM_OBJECTS_PARTS,    /* the same for uploads in parts */
     SIM_OBJECTS_LISTINGS, /* mostly small objects, deletes and listings */
     SIM_OBJECTS_ALL,
-    SIM_OBJECTS_ANY, /* the seed chooses */
+    SIM_OBJECTS_UPDATES, /* updates of metadata, deletes that depend on it, and streams that release their pieces */
+    SIM_OBJECTS_ANY,     /* the seed chooses */
 };
 
 /** Numbers that are zero are chosen from the seed. */

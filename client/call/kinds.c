@@ -263,6 +263,7 @@ static const struct call_kind kinds[] = {
     [AREG_CALL_OBJECT_WRITE] = {"object write", &objects, NULL, object_write_begin, LEASE_NONE, CALL_STREAMS},
     [AREG_CALL_OBJECT_READ] = {"object read", &objects, NULL, object_read_begin, LEASE_NONE,
                                CALL_STREAMS | CALL_SHARES_LINK},
+    [AREG_CALL_OBJECT_UPDATE] = {"object update", &objects, NULL, object_update_begin, LEASE_NONE, 0},
     [AREG_CALL_OBJECT_DELETE] = {"object delete", &objects, NULL, object_delete_begin, LEASE_NONE, 0},
     [AREG_CALL_OBJECT_LIST] = {"object list", &objects, NULL, object_list_begin, LEASE_NONE, CALL_SHARES_LINK},
     [AREG_CALL_OBJECT_COLLECT] = {"collect", &objects, NULL, hold_begin_collecting, LEASE_NONE, 0},

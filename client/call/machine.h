@@ -251,6 +251,7 @@ enum areg_error machine_commit(struct machine *machine, const struct areg_object
  */
 enum areg_error machine_copy(struct machine *machine, struct slice stored) MUST_USE;
 enum areg_error machine_read(struct machine *machine, uint64_t offset, uint64_t wanted_bytes) MUST_USE;
+enum areg_error machine_release(struct machine *machine) MUST_USE;
 /** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
 void machine_extend(struct machine *machine, uint64_t progress_ns);
 

@@ -235,6 +235,7 @@ static void submit_write(struct client *client, struct operation *operation, con
         memcpy(operation->write.summary, access->summary.at, access->summary.bytes);
     operation->write.needs_value = access->is_renewal || access->is_expiry;
     operation->write.is_on_version = access->is_on_version || (access->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
+    operation->write.has_follow_up = access->has_follow_up;
     operation->write.is_conditional = access->is_conditional;
     operation->write.expected_tag = access->expected_tag;
     operation->write.is_zero_exact = access->is_zero_exact || access->is_on_version;

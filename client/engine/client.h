@@ -135,6 +135,7 @@ struct client_access {
     enum pool_kind least_pool;    /* AREG_EINVAL if the key's pool is of a lower kind; at most POOL_TRANSACTIONAL */
     uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
+    bool has_follow_up;           /* conditional PUT: the next write on its tag will need no claim (follow_up.h) */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
     uint64_t due_ns;              /* hosts write in the order of this time; 0: none */
     struct hold_use hold;

@@ -306,6 +306,7 @@ struct operation {
             uint8_t summary[SUMMARY_BYTES_MAX];
             bool needs_value; /* a renewal or an expiry: no absent key matches its base */
             bool is_on_version;
+            bool has_follow_up;
             bool is_conditional;
             bool is_zero_exact;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */

@@ -19,6 +19,7 @@ struct own_put {
     uint32_t shard;
     uint32_t config_index;
     struct tag tag;
+    bool is_intent;
     unsigned spare_count; /* reserved values of `w` above its own; at least 1 */
     struct lineage lineage;
 };
@@ -41,11 +42,16 @@ static bool puts_intent(const struct operation *operation)
     return operation->kind == CLIENT_PUT && operation->write.attributes.intent.timer_ms > 0;
 }
 
+static unsigned follow_up_count(const struct operation *operation)
+{
+    return puts_intent(operation) ? FOLLOW_UP_COUNT : operation->kind == CLIENT_PUT && operation->write.has_follow_up;
+}
+
 void follow_up_choose_w(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
     struct tag_source *source = operation->sees_intents ? &client->passing_tags : &client->tags;
-    decision->spare_count = puts_intent(operation) ? FOLLOW_UP_COUNT : 0;
+    decision->spare_count = follow_up_count(operation);
     if (source->write_count + decision->spare_count >= UINT32_C(1) << TAG_WRITE_COUNT_BITS)
         tag_source_init(source, random_next(&client->random));
     decision->ballot = tag_source_next(source, TAG_ZERO);
@@ -56,7 +62,7 @@ void follow_up_remember(struct client *client, const struct operation *operation
 {
     const struct decision *decision = &operation->decision;
     /* Corrupt records take a put only from an operation that has read the register. */
-    if (!puts_intent(operation) || decision->spare_count == 0 || operation->carried.view != decision->view ||
+    if (follow_up_count(operation) == 0 || decision->spare_count == 0 || operation->carried.view != decision->view ||
         !tag_equal(found_tag(operation), decision->ballot) || operation->corrupt.bits)
         return;
     if (!client->own_puts)
@@ -68,6 +74,7 @@ void follow_up_remember(struct client *client, const struct operation *operation
                             .shard = operation->shard,
                             .config_index = decision->view->config.index,
                             .tag = decision->ballot,
+                            .is_intent = puts_intent(operation),
                             .spare_count = decision->spare_count};
     lineage_set(&put->lineage, found_lineage(operation));
     struct own_put **slot = slot_of(client, operation);
@@ -87,11 +94,11 @@ static bool can_follow(const struct operation *operation, const struct own_put *
 bool follow_up_resume(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    if (!client->own_puts || !operation_is_write(operation) || !operation->write.is_on_version)
+    if (!client->own_puts || !operation_is_write(operation) || !operation->write.is_conditional)
         return false;
     struct own_put **slot = slot_of(client, operation);
     const struct own_put *put = *slot;
-    if (!put || !slice_equal(put->key, operation->key))
+    if (!put || !slice_equal(put->key, operation->key) || put->is_intent != operation->write.is_on_version)
         return false;
     const bool follows = can_follow(operation, put) && (decision->ballot.w == 0 || PLANTED(PLANT_FOLLOW_IN_SUCCESSOR));
     if (follows) {

@@ -1,6 +1,7 @@
 /*
  * Follow-up puts (docs/internals/protocol.md, "Intents"). No ballot lies between (z, w) and (z, w + 1), so one claim
- * covers both. The handle remembers the intents that it has put, and its next write on such a version needs no claim.
+ * covers both. The handle remembers its intents and its puts with `has_follow_up`. Its next write on such a version
+ * needs no claim.
  *
  * Such a put is one round, and takes effect even if the handle then rests. So the last write of a commit may *trail*:
  * it answers AREG_EMAYBE at once, and goes on outside `inflight_max`. A handle has one such write at a time.

@@ -473,6 +473,11 @@ enum areg_error handle_no_cluster(struct areg_client *client)
     return handle_why_no_cluster(client, client->detail);
 }
 
+bool areg_has_value_keys(const struct areg_client *client)
+{
+    return client->encryption != NULL;
+}
+
 const char *areg_detail(const struct areg_client *client)
 {
     return client->detail;

@@ -55,6 +55,12 @@ enum areg_error areg_call_read(struct areg_client *client, struct areg_call *cal
     return error ? error : resume(client, call, machine_read(&handle_call_of(call)->machine, offset, wanted_bytes));
 }
 
+enum areg_error areg_call_release(struct areg_client *client, struct areg_call *call)
+{
+    const enum areg_error error = check_paused(client, call);
+    return error ? error : resume(client, call, machine_release(&handle_call_of(call)->machine));
+}
+
 /* ---------------------------------------------------------------- open objects */
 
 static struct areg_call_request request_of(enum areg_call_kind kind, const void *name, size_t name_bytes,
@@ -211,6 +217,12 @@ static enum areg_error list(struct areg_client *client, struct areg_call_request
             return handle_detail(client, AREG_OK, "");
     }
     return error;
+}
+
+enum areg_error areg_object_update(struct areg_client *client, const void *name, size_t name_bytes,
+                                   const struct areg_object_options *options)
+{
+    return run(client, request_of(AREG_CALL_OBJECT_UPDATE, name, name_bytes, options));
 }
 
 enum areg_error areg_object_delete(struct areg_client *client, const void *name, size_t name_bytes,

@@ -112,14 +112,36 @@ static void check_deletion(struct sim *sim, struct slice key)
         accuse(sim, "due", key, "is deleted too soon after its object was replaced");
 }
 
+uint32_t ledger_metadata_of(const struct object_ledger *ledger, uint32_t commit)
+{
+    return ledger->changes[commit].update ? ledger->changes[commit].update : commit;
+}
+
+static void update_object(struct sim *sim, const struct object_register *name, uint32_t index)
+{
+    struct object_ledger *ledger = sim->objects;
+    struct object_change *commit = &ledger->changes[name->current];
+    struct object_change *update = &ledger->changes[index];
+    if (update->has_failed || update->effect_at)
+        accuse(sim, "outcome", name->key, "is updated by a call that has failed, or has taken effect before");
+    else if (update->has_base && !object_id_equal(commit->id, update->base))
+        accuse(sim, "condition", name->key, "is updated against the condition of the call");
+    ledger->changes[ledger_metadata_of(ledger, name->current)].updated_at = update->effect_at = ledger->clock;
+    update->base = commit->id;
+    commit->update = index;
+}
+
 static void change_object(struct sim *sim, struct object_register *name, const struct object_ballot *ballot,
                           const struct summary *summary)
 {
     struct object_ledger *ledger = sim->objects;
     struct object_change *former = &ledger->changes[name->current];
     struct object_change *change = &ledger->changes[ballot->change];
-    if (name->current ? summary->is_visible && object_id_equal(former->id, summary->id) : !summary->is_visible)
+    if (name->current ? summary->is_visible && object_id_equal(former->id, summary->id) : !summary->is_visible) {
+        if (change->kind == AREG_CALL_OBJECT_UPDATE)
+            update_object(sim, name, ballot->change);
         return;
+    }
     if (!summary->is_visible && ballot->change == 0 && ballot->is_after_loss) {
         former->replaced_at = ledger->clock;
         former->replaced_ns = ballot->sent_ns;
@@ -133,6 +155,7 @@ static void change_object(struct sim *sim, struct object_register *name, const s
     else if (change->has_failed || change->effect_at)
         accuse(sim, "outcome", name->key, "is changed by a call that has failed, or has taken effect before");
     else if ((change->is_if_absent && name->current) ||
+             (change->if_metadata && change->if_metadata != ledger_metadata_of(ledger, name->current)) ||
              (change->has_base && !object_id_equal(former->id, change->base)))
         accuse(sim, "condition", name->key, "is changed against the condition of the call");
     former->replaced_at = change->effect_at = ledger->clock;

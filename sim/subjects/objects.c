@@ -31,11 +31,13 @@ struct work {
     struct upload upload;
     struct areg_part parts[OBJECT_PART_COUNT];
     bool had_parts; /* its upload had a finished one when it began */
+    uint32_t if_metadata;
     uint32_t stream;
     uint64_t bytes;  /* to write */
     uint32_t commit; /* that it reads */
     uint64_t offset;
-    bool is_blurred; /* it has yet to find out the outcome of its last write */
+    bool is_released; /* instead of its last read */
+    bool is_blurred;  /* it has yet to find out the outcome of its last write */
     struct object_cursor cursor;
 };
 
@@ -133,10 +135,12 @@ static void *create(struct sim *sim)
     settings->replaced_ms = (uint32_t)draw_scale(sim, 10, 4000);
     settings->claim_ms = (uint32_t)draw_scale(sim, 10, 2000);
     objects->mix = sim->options.objects;
-    if (objects->mix == SIM_OBJECTS_ANY)
+    if (objects->mix == SIM_OBJECTS_ANY && sim->options.seed % 8 == 0)
+        objects->mix = SIM_OBJECTS_UPDATES;
+    else if (objects->mix == SIM_OBJECTS_ANY)
         objects->mix = (enum sim_objects)draw_between(sim, SIM_OBJECTS_STREAMS, SIM_OBJECTS_ALL);
-    objects->name_count =
-        (unsigned)(objects->mix >= SIM_OBJECTS_LISTINGS ? draw_between(sim, 2, NAME_COUNT) : draw_between(sim, 1, 2));
+    const bool has_many_names = objects->mix == SIM_OBJECTS_LISTINGS || objects->mix == SIM_OBJECTS_ALL;
+    objects->name_count = (unsigned)(has_many_names ? draw_between(sim, 2, NAME_COUNT) : draw_between(sim, 1, 2));
     objects->strike_permyriad = (unsigned)draw_scale(sim, 300, 3000);
     objects->may_force = one_in(sim, 2);
     objects->is_encrypted = one_in(sim, 3);
@@ -146,6 +150,11 @@ static void *create(struct sim *sim)
     sim->objects = &objects->ledger;
     sim->report->objects.runs = 1;
     return objects;
+}
+
+static enum sim_objects mix_of(const struct sim_call *call)
+{
+    return ((const struct objects *)call->state)->mix;
 }
 
 static bool needs_upload(enum areg_call_kind kind)
@@ -162,7 +171,10 @@ static enum areg_call_kind draw_kind(struct sim *sim, const struct objects *obje
     static const uint8_t weights[][11] = {[SIM_OBJECTS_STREAMS] = {10, 4, 2, 1, 7},
                                           [SIM_OBJECTS_PARTS] = {1, 3, 1, 0, 5, 2, 14, 1, 4, 1, 1},
                                           [SIM_OBJECTS_LISTINGS] = {6, 1, 6, 9, 1},
-                                          [SIM_OBJECTS_ALL] = {6, 4, 2, 4, 3, 2, 6, 1, 2, 1, 1}};
+                                          [SIM_OBJECTS_ALL] = {6, 4, 2, 4, 3, 2, 6, 1, 2, 1, 1},
+                                          [SIM_OBJECTS_UPDATES] = {6, 5, 4, 1, 2}};
+    if (objects->mix == SIM_OBJECTS_UPDATES && !reads_only && one_in(sim, 3))
+        return AREG_CALL_OBJECT_UPDATE;
     for (;;) {
         const uint64_t index = random_below(&sim->random, sizeof weights[0]);
         const enum areg_call_kind kind = kinds[index];
@@ -182,7 +194,10 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
     const uint32_t current = ledger_name(ledger, work->name)->current;
     struct object_change change = {.kind = kind, .name = work->name, .id = work->upload.id};
     change.has_base = !call->is_final && current && one_in(sim, 4);
-    change.is_if_absent = !call->is_final && !change.has_base && kind != AREG_CALL_OBJECT_DELETE && one_in(sim, 6);
+    const bool needs_object = kind == AREG_CALL_OBJECT_DELETE || kind == AREG_CALL_OBJECT_UPDATE;
+    change.is_if_absent = !call->is_final && !change.has_base && !needs_object && one_in(sim, 6);
+    if (kind == AREG_CALL_OBJECT_DELETE && mix_of(call) == SIM_OBJECTS_UPDATES && !call->is_final)
+        change.if_metadata = work->if_metadata = ledger_metadata_of(ledger, current);
     if (kind == AREG_CALL_OBJECT_WRITE) {
         change.streams[change.stream_count++] = work->stream;
         change.bytes = work->bytes;
@@ -196,6 +211,13 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
                                                  .label_bytes = sizeof *index,
                                                  .metadata = index,
                                                  .metadata_bytes = sizeof *index};
+    if (kind == AREG_CALL_OBJECT_UPDATE) {
+        work->options.label = NULL;
+        work->options.label_bytes = 0;
+    } else if (change.if_metadata) {
+        work->options.flags = AREG_OBJECT_IF_METADATA;
+        work->options.metadata = &work->if_metadata;
+    }
 }
 
 static void draw_stream(struct sim *sim, const struct objects *objects, struct work *work)
@@ -318,7 +340,8 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         draw_collection(sim, call, is_limited, request, options);
     } else if (kind == AREG_CALL_OBJECT_COLLECT) {
         options->object.only_sweeps = objects->final.flags == 0;
-    } else if (kind == AREG_CALL_OBJECT_DELETE || kind == AREG_CALL_UPLOAD_COMPLETE || kind == AREG_CALL_UPLOAD_ABORT) {
+    } else if (kind == AREG_CALL_OBJECT_DELETE || kind == AREG_CALL_OBJECT_UPDATE ||
+               kind == AREG_CALL_UPLOAD_COMPLETE || kind == AREG_CALL_UPLOAD_ABORT) {
         draw_change(sim, call, kind);
     }
     if (kind == AREG_CALL_UPLOAD_COMPLETE) {
@@ -438,12 +461,19 @@ void objects_blur(struct sim *sim, const struct sim_call *call, struct client_do
 
 /* ---------------------------------------------------------------- streams */
 
+static bool releases(struct sim *sim, struct sim_call *call)
+{
+    return mix_of(call) == SIM_OBJECTS_UPDATES && one_in(sim, 4) && machine_release(&call->machine) == AREG_OK;
+}
+
 static void write_more(struct sim *sim, struct sim_call *call)
 {
     struct object_ledger *ledger = sim->objects;
     struct work *work = work_of(call);
     uint64_t *written_bytes = &ledger->streams[work->stream].part.bytes;
     const uint64_t left_bytes = u64_min(work->bytes - *written_bytes, call->machine.result.room_bytes);
+    if (!call->machine.result.error && releases(sim, call))
+        return;
     if (*written_bytes < work->bytes) {
         uint8_t data[PIECE_BYTES];
         const size_t bytes = one_in(sim, 2) ? left_bytes : draw_between(sim, 0, left_bytes);
@@ -476,15 +506,30 @@ static bool is_of_commit(const struct object_ledger *ledger, const struct work *
     return true;
 }
 
+/* Whether the commit had this metadata during the call. */
+static bool has_had(const struct object_ledger *ledger, const struct work *work, const struct areg_object_info *info)
+{
+    uint32_t index = UINT32_MAX;
+    if (info->metadata_bytes == sizeof index)
+        memcpy(&index, info->metadata, sizeof index);
+    if (index >= ledger->change_count)
+        return false;
+    const struct object_change *change = &ledger->changes[index];
+    const bool is_update =
+        change->kind == AREG_CALL_OBJECT_UPDATE && change->effect_at && object_id_equal(change->base, info->id);
+    return (index == work->commit || is_update) && (!change->updated_at || change->updated_at > work->begin_at);
+}
+
 static void read_more(struct sim *sim, struct sim_call *call)
 {
     const struct areg_call *result = &call->machine.result;
     struct work *work = work_of(call);
     if (!work->commit) {
         work->commit = ledger_check_info(sim, "O2", result->object, work->begin_at);
-        if (!slice_equal(slice_borrow(result->object->metadata, result->object->metadata_bytes),
-                         slice_borrow(&work->commit, sizeof work->commit)))
-            broken(sim, "O2", "%s is opened with the metadata of another commit", work->name);
+        if (!has_had(sim->objects, work, result->object))
+            broken(sim, "O2", "%s is opened with the metadata of another commit, or with an outdated one", work->name);
+    } else if (work->is_released) {
+        CHECK(!result->error && result->data_bytes == 0);
     } else if (!result->error) {
         if (!is_of_commit(sim->objects, work, result))
             broken(sim, "O2", "%s: the bytes at %" PRIu64 " are not those of its commit", work->name, work->offset);
@@ -497,6 +542,8 @@ static void read_more(struct sim *sim, struct sim_call *call)
             broken(sim, "O2", "a read of %s fails with %s: %s", work->name, error_name(result->error), result->detail);
         call->closes = one_in(sim, 2);
     }
+    if ((work->is_released = releases(sim, call)))
+        return;
     const uint64_t bytes = sim->objects->changes[work->commit].bytes;
     if (!call->is_final && one_in(sim, 4))
         work->offset = draw_between(sim, 0, bytes + 1);
@@ -530,6 +577,9 @@ static bool has_cause(struct sim *sim, const struct sim_call *call, const struct
     case AREG_ENOTFOUND:
         return work->upload.name ? may_have_ended(sim, call) : !name->is_visible || has_turned;
     case AREG_ESTALE:
+        if (change->if_metadata &&
+            (!name->current || ledger_metadata_of(sim->objects, name->current) != change->if_metadata))
+            return true;
         if (change->has_base)
             return sim->objects->changes[ledger_find(sim->objects, change->base)].replaced_at;
         return change->is_if_absent && (name->is_visible || has_turned);

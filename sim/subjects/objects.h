@@ -26,7 +26,10 @@ struct object_stream {
     uint64_t begin_ns;
 };
 
-/** A commit, a complete, a delete or an abort. Its index is the object's label and metadata; 0 stands for none. */
+/**
+ * A commit, a complete, an update, a delete or an abort. Its index is the object's label and metadata; 0 stands for
+ * none. An update replaces only the metadata.
+ */
 struct object_change {
     enum areg_call_kind kind;
     const char *name;
@@ -34,7 +37,10 @@ struct object_change {
     struct areg_id base;
     bool has_base;
     bool is_if_absent;
-    bool has_failed; /* so it must never take effect */
+    uint32_t if_metadata; /* the condition of a delete; 0: none */
+    uint32_t update;      /* of a commit: the last one that has taken effect */
+    uint64_t updated_at;  /* of a commit or an update: when its metadata was replaced; 0: not yet */
+    bool has_failed;      /* so it must never take effect */
     bool has_pieces;
     uint64_t bytes;
     unsigned stream_count;
@@ -113,6 +119,8 @@ void objects_blur(struct sim *sim, const struct sim_call *call, struct client_do
 
 /* ---------------------------------------------------------------- object_ledger.c */
 
+/** The change whose metadata this commit has now. */
+uint32_t ledger_metadata_of(const struct object_ledger *ledger, uint32_t commit);
 /** NULL is allowed. */
 void ledger_fini(struct object_ledger *ledger);
 /** The driver's three hooks do nothing in other pools. A process sends this request. */

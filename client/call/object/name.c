@@ -26,12 +26,25 @@ static void read_again(struct machine *machine, const struct machine_outcome *ou
         read_name(machine, machine->object->replaces_manifest ? CLIENT_STAT : CLIENT_GET);
 }
 
+static enum areg_error edit_open(struct machine *machine, struct object_name *name, enum name_change *change);
+static enum areg_error edit_commit(struct machine *machine, struct object_name *name, enum name_change *change);
+
+/* The same call will commit, most likely on this version. */
+static bool begins_stream(const struct object_call *object)
+{
+    return object->edit == edit_open && !object->is_in_parts;
+}
+
 static void after_write(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct object_call *object = machine->object;
     const enum areg_error error = object_error(machine, outcome);
     slice_unref(&machine->sent);
     object->is_in_doubt = error && (object->is_in_doubt || error == AREG_EMAYBE);
+    if (!error && begins_stream(object)) {
+        object->read_tag = outcome->done->tag;
+        object->written_ns = machine->time.now_ns;
+    }
     if (!error)
         object->then(machine, AREG_OK);
     else if (error != AREG_ESTALE && error != AREG_EMAYBE)
@@ -41,8 +54,6 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
     else if (!machine_back_off(machine, read_again))
         fail(machine, AREG_EUNAVAIL);
 }
-
-static enum areg_error edit_commit(struct machine *machine, struct object_name *name, enum name_change *change);
 
 static void write_name(struct machine *machine, enum name_change change)
 {
@@ -61,6 +72,7 @@ static void write_name(struct machine *machine, enum name_change change)
         op.access.summary = slice_borrow(object->summary, summary_encode(&summary, object->summary));
         op.access.ttl_ms = name->timer_ms;
         op.access.is_unlocking = change != NAME_GROWS;
+        op.access.has_follow_up = begins_stream(object);
     }
     if (op.kind == CLIENT_PUT && !op.access.value.owner)
         fail(machine, AREG_ENOMEM);
@@ -135,6 +147,22 @@ static void read_name(struct machine *machine, enum client_op_kind kind)
                   after_read);
 }
 
+/* If the name has changed since, the write's condition fails. But only a read may make the commit fail. */
+static bool write_unread(struct machine *machine)
+{
+    struct object_call *object = machine->object;
+    const uint64_t written_ns = object->written_ns;
+    enum name_change change = NAME_STAYS;
+    object->written_ns = 0;
+    if (written_ns == 0 || object->edit != edit_commit)
+        return false;
+    name_age(&object->read, (uint32_t)u64_min((machine->time.now_ns - written_ns) / 1000000, object->read.timer_ms));
+    if (edit_commit(machine, &object->read, &change) != AREG_OK || change == NAME_STAYS)
+        return false;
+    write_name(machine, change);
+    return true;
+}
+
 static void begin_edit(struct machine *machine, name_edit_fn *edit, object_then_fn *then, bool replaces_manifest)
 {
     struct object_call *object = machine->object;
@@ -143,7 +171,8 @@ static void begin_edit(struct machine *machine, name_edit_fn *edit, object_then_
     object->replaces_manifest = replaces_manifest;
     machine->conflict_count = 0;
     machine_restart_timeout(machine);
-    read_name(machine, replaces_manifest ? CLIENT_STAT : CLIENT_GET);
+    if (!write_unread(machine))
+        read_name(machine, replaces_manifest ? CLIENT_STAT : CLIENT_GET);
 }
 
 void name_edit(struct machine *machine, name_edit_fn *edit, object_then_fn *then)
@@ -240,7 +269,7 @@ void name_abort(struct machine *machine, object_then_fn *then)
     name_edit(machine, edit_abort, then);
 }
 
-/* ---------------------------------------------------------------- commits and deletes */
+/* ---------------------------------------------------------------- commits */
 
 enum areg_error name_prepare(struct machine *machine, uint64_t bytes, struct slice table, struct slice data)
 {
@@ -276,6 +305,13 @@ static void retire(const struct object_call *object, struct object_name *name)
     name->has_manifest = false;
 }
 
+/* Full hosts still take an empty object in place of any other one, and a smaller one in place of one without pieces. */
+static bool only_shrinks(const struct object_name *name, const struct manifest *wanted)
+{
+    return name->has_manifest && wanted->body.bytes <= wanted->bytes + EMPTY_BODY_BYTES_MAX &&
+           (wanted->bytes == 0 || (!name->has_pieces && wanted->bytes < name->manifest.bytes));
+}
+
 static enum areg_error edit_commit(struct machine *machine, struct object_name *name, enum name_change *change)
 {
     struct object_call *object = machine->object;
@@ -295,10 +331,7 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
     const enum areg_error error = object_check_condition(machine, name);
     if (error)
         return error;
-    /* Full hosts still take a commit whose pieces are stored, and an empty object in place of another one. */
-    const bool only_empties =
-        name->has_manifest && object->manifest.bytes == 0 && object->manifest.body.bytes <= EMPTY_BODY_BYTES_MAX;
-    *change = has_pieces || only_empties ? NAME_CHANGES : NAME_GROWS;
+    *change = has_pieces || only_shrinks(name, &object->manifest) ? NAME_CHANGES : NAME_GROWS;
     if (item)
         name_drop(name, item);
     retire(object, name);
@@ -314,13 +347,84 @@ void name_commit(struct machine *machine, object_then_fn *then)
     begin_edit(machine, edit_commit, then, machine->object->manifest.table.bytes == 0);
 }
 
-static enum areg_error edit_delete(struct machine *machine, struct object_name *name, enum name_change *change)
+/* ---------------------------------------------------------------- updates and deletes */
+
+/* Neither leaves a trace of its own, so neither may be repeated after a write of unknown outcome. */
+static enum areg_error check_present(struct machine *machine, const struct object_name *name)
 {
     if (machine->object->is_in_doubt)
         return AREG_EMAYBE;
-    if (!name->has_manifest)
-        return object_fail(machine, AREG_ENOTFOUND, "there is no such object");
-    const enum areg_error error = object_check_condition(machine, name);
+    return name->has_manifest ? object_check_condition(machine, name)
+                              : object_fail(machine, AREG_ENOTFOUND, "there is no such object");
+}
+
+static enum areg_error open_present(struct machine *machine, struct slice *plain, struct object_body *body)
+{
+    const struct object_call *object = machine->object;
+    const struct slice stored = {object->read.manifest.body.at, object->read.manifest.body.bytes, object->value.owner};
+    return object_open_body(machine, object_key_at(machine, OBJECT_NAME), stored, plain, body);
+}
+
+/* Readers take the pieces of an encrypted body for encrypted, so a plain body stays plain. */
+static enum areg_error replace_metadata(struct machine *machine, struct manifest *manifest)
+{
+    struct object_call *object = machine->object;
+    __attribute__((cleanup(slice_unref))) struct slice plain = {0};
+    struct object_body body;
+    enum areg_error error = open_present(machine, &plain, &body);
+    if (error)
+        return error;
+    body.metadata = object->metadata;
+    __attribute__((cleanup(slice_unref))) struct slice encoded = object_body_encode(&body);
+    if (!encoded.owner)
+        return AREG_ENOMEM;
+    slice_unref(&object->manifest.body);
+    if (plain.bytes == manifest->body.bytes)
+        object->manifest.body = slice_ref(encoded);
+    else
+        error = object_seal(machine, object_key_at(machine, OBJECT_NAME), encoded, &object->manifest.body);
+    manifest->body = object->manifest.body;
+    return error;
+}
+
+static enum areg_error edit_update(struct machine *machine, struct object_name *name, enum name_change *change)
+{
+    struct object_call *object = machine->object;
+    const size_t former_bytes = name->manifest.body.bytes;
+    enum areg_error error = check_present(machine, name);
+    if (!error && object->has_metadata)
+        error = replace_metadata(machine, &name->manifest);
+    if (!error && object->has_label) {
+        slice_unref(&object->manifest.label);
+        error = object_seal(machine, object_key_at(machine, OBJECT_NAME),
+                            slice_borrow(object->info.label, object->info.label_bytes), &object->manifest.label);
+        name->manifest.label = object->manifest.label;
+    }
+    *change = name->manifest.body.bytes > former_bytes ? NAME_GROWS : NAME_CHANGES;
+    return error;
+}
+
+void object_update_begin(struct machine *machine)
+{
+    machine->object->flags &= ~AREG_OBJECT_IF_ABSENT;
+    name_edit(machine, edit_update, object_end);
+}
+
+static enum areg_error check_metadata(struct machine *machine)
+{
+    __attribute__((cleanup(slice_unref))) struct slice plain = {0};
+    struct object_body body;
+    const enum areg_error error = open_present(machine, &plain, &body);
+    if (error || slice_equal(body.metadata, machine->object->metadata) || PLANTED(PLANT_OBJECT_DELETE_BLIND))
+        return error;
+    return object_fail(machine, AREG_ESTALE, "the object has other metadata");
+}
+
+static enum areg_error edit_delete(struct machine *machine, struct object_name *name, enum name_change *change)
+{
+    enum areg_error error = check_present(machine, name);
+    if (!error && machine->object->flags & AREG_OBJECT_IF_METADATA)
+        error = check_metadata(machine);
     if (error)
         return error;
     retire(machine->object, name);
@@ -336,7 +440,7 @@ static void after_lost_name(struct machine *machine, const struct machine_outcom
 /* Nobody can edit a lost name. Without it, its pieces are garbage, and its uploads cannot commit. */
 static void after_delete(struct machine *machine, enum areg_error error)
 {
-    if (error == AREG_ECORRUPT && !machine->object->has_base)
+    if (error == AREG_ECORRUPT && !machine->object->has_base && !(machine->object->flags & AREG_OBJECT_IF_METADATA))
         object_submit(machine, (struct client_op){.kind = CLIENT_DEL, .key = object_key_at(machine, OBJECT_NAME)},
                       after_lost_name);
     else
@@ -346,5 +450,5 @@ static void after_delete(struct machine *machine, enum areg_error error)
 void object_delete_begin(struct machine *machine)
 {
     machine->object->flags &= ~AREG_OBJECT_IF_ABSENT;
-    begin_edit(machine, edit_delete, after_delete, true);
+    begin_edit(machine, edit_delete, after_delete, !(machine->object->flags & AREG_OBJECT_IF_METADATA));
 }

@@ -11,8 +11,8 @@
 enum {
     HOUR_MS = 3600 * 1000,
     CLAIM_MS = 60 * 1000,
-    KNOWN_FLAGS =
-        AREG_OBJECT_IF_ABSENT | AREG_OBJECT_HAS_SIZE | AREG_OBJECT_AFTER | AREG_OBJECT_NOW | AREG_OBJECT_ABORT_UPLOADS,
+    KNOWN_FLAGS = AREG_OBJECT_IF_ABSENT | AREG_OBJECT_HAS_SIZE | AREG_OBJECT_AFTER | AREG_OBJECT_NOW |
+                  AREG_OBJECT_ABORT_UPLOADS | AREG_OBJECT_IF_METADATA,
 };
 
 /* ---------------------------------------------------------------- steps */
@@ -185,6 +185,8 @@ enum areg_error object_take_options(struct machine *machine, const struct areg_o
         return object_fail(machine, AREG_ETOOBIG, "metadata can have at most 8 KiB, and a label 48 bytes");
     if (options->base && options->flags & AREG_OBJECT_IF_ABSENT)
         return object_fail(machine, AREG_EINVAL, "give either a base or AREG_OBJECT_IF_ABSENT");
+    if (options->flags & AREG_OBJECT_IF_METADATA && machine->request.kind != AREG_CALL_OBJECT_DELETE)
+        return object_fail(machine, AREG_EINVAL, "AREG_OBJECT_IF_METADATA is only for a delete");
     if (options->metadata) {
         const struct slice copy = slice_copy(slice_borrow(options->metadata, options->metadata_bytes));
         if (copy.bytes != options->metadata_bytes)
@@ -198,6 +200,7 @@ enum areg_error object_take_options(struct machine *machine, const struct areg_o
     if (options->label) {
         memmove(object->info.label, options->label, options->label_bytes);
         object->info.label_bytes = (uint32_t)options->label_bytes;
+        object->has_label = true;
     }
     if (options->base || options->flags & AREG_OBJECT_IF_ABSENT) {
         object->flags = (object->flags & ~AREG_OBJECT_IF_ABSENT) | (options->flags & AREG_OBJECT_IF_ABSENT);
@@ -280,6 +283,14 @@ void object_prepare(struct machine *machine)
         machine->kind->begin(machine);
     else
         object_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_pool);
+}
+
+enum areg_error machine_release(struct machine *machine)
+{
+    if (machine->step.kind != MACHINE_PAUSE || !call_is_stream(machine->request.kind))
+        return machine_detail(machine, AREG_EINVAL, "this is no open object");
+    machine->object->is_released = true;
+    return AREG_OK;
 }
 
 void object_fini(struct machine *machine)

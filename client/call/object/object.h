@@ -2,7 +2,7 @@
  * What the calls on objects share (docs/internals/objects.md has the rules).
  *
  *   object.c          the request, and the encryption
- *   name.c     every change of a name; deletes
+ *   name.c     every change of a name; updates and deletes
  *   write.c    streams of pieces, for an object or a part
  *   read.c     ranges
  *   upload.c   uploads in parts
@@ -44,6 +44,8 @@ struct object_call {
     unsigned window_max;
     struct slice metadata; /* counted */
     bool has_metadata;
+    bool has_label;
+    bool is_released;      /* by machine_release(), until the next read or write */
     struct object_key key; /* of the operation to submit */
     uint8_t summary[SUMMARY_BYTES_MAX];
 
@@ -56,6 +58,7 @@ struct object_call {
     struct slice value;     /* counted: of the last read */
     struct object_name read;
     struct tag read_tag;
+    uint64_t written_ns;      /* not 0: `read` is as this call has left the name at that time, with its upload open */
     struct manifest manifest; /* to commit; its slices are counted */
     bool is_in_parts;
 
@@ -129,6 +132,7 @@ enum areg_error name_prepare(struct machine *machine, uint64_t bytes, struct sli
 void name_commit(struct machine *machine, object_then_fn *then);
 /** Rule 4. AREG_OK: it is aborted. AREG_ESTALE: it was committed. AREG_ENOTFOUND: it had ended before. */
 void name_abort(struct machine *machine, object_then_fn *then);
+void object_update_begin(struct machine *machine);
 void object_delete_begin(struct machine *machine);
 
 /* ---------------------------------------------------------------- the other files */

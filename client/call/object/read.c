@@ -219,6 +219,18 @@ static void await(struct machine *machine)
     machine->step.kind = MACHINE_AWAIT;
 }
 
+static void release(struct machine *machine)
+{
+    struct reader *reader = machine->object->own;
+    if (reader->running_count > 0) {
+        await(machine);
+        return;
+    }
+    for (unsigned i = 0; i < OBJECT_WINDOW_MAX; i++)
+        free_get(&reader->gets[i]);
+    show(machine, (struct slice){0});
+}
+
 static void advance(struct machine *machine)
 {
     struct reader *reader = machine->object->own;
@@ -228,6 +240,8 @@ static void advance(struct machine *machine)
     } else if (machine->is_canceled) {
         machine->result.data_bytes = 0;
         machine_end(machine, AREG_ECANCELED, "");
+    } else if (machine->object->is_released) {
+        release(machine);
     } else if (!reader->is_reading || reader->offset >= reader->body.bytes) {
         show(machine, (struct slice){0});
     } else if (data.bytes > 0) {
@@ -284,6 +298,7 @@ enum areg_error machine_read(struct machine *machine, uint64_t offset, uint64_t 
     struct reader *reader = machine->object->own;
     if (offset < reader->offset || offset > u64_min(reader->wanted_end, reader->shown_end))
         reader->stream_begin = offset;
+    machine->object->is_released = false;
     reader->is_reading = true;
     reader->offset = offset;
     reader->wanted_end = offset + u64_min(u64_max(wanted_bytes, 1), UINT64_MAX - offset);

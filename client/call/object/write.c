@@ -330,7 +330,11 @@ static void offer_room(struct machine *machine)
 {
     struct object_call *object = machine->object;
     struct writer *writer = object->own;
-    if (writer->is_copy) {
+    if (writer->is_copy || (object->is_released && writer->filled_bytes == 0)) {
+        buffer_unref(writer->buffer);
+        writer->buffer = NULL;
+        machine->result.room = NULL;
+        machine->result.room_bytes = 0;
         object_pause(machine, take_event);
         return;
     }
@@ -370,7 +374,8 @@ static void advance(struct machine *machine)
         note_error(machine, cut_piece(machine));
     if (!writer->error && submit_due(machine))
         return;
-    const bool must_wait = writer->error || must_edit || writer->commits || has_piece(object, writer);
+    const bool must_wait = writer->error || must_edit || writer->commits || has_piece(object, writer) ||
+                           (object->is_released && writer->running_count > 0);
     if (!must_wait) {
         offer_room(machine);
     } else if (writer->running_count > 0) {
@@ -404,7 +409,7 @@ enum areg_error machine_write(struct machine *machine, struct slice data)
     struct writer *writer = paused_writer(machine);
     if (!writer)
         return AREG_EINVAL;
-    const struct object_call *object = machine->object;
+    struct object_call *object = machine->object;
     if (writer->has_tried_commit)
         return object_fail(machine, AREG_EINVAL, "after a commit, an object takes no more data");
     if (data.bytes > machine->result.room_bytes || (!data.at && data.bytes > 0))
@@ -418,6 +423,7 @@ enum areg_error machine_write(struct machine *machine, struct slice data)
                        : object_fail(machine, AREG_ETOOBIG, "an object can have at most 5 TiB"));
         return AREG_OK;
     }
+    object->is_released = false;
     if (data.bytes > 0 && data.at != machine->result.room)
         memmove(machine->result.room, data.at, data.bytes);
     writer->filled_bytes += data.bytes;

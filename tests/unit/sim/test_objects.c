@@ -19,7 +19,7 @@ static struct sim_options busy_options(enum sim_objects mix)
 static void every_planted_bug_is_found(void **state)
 {
     (void)state;
-    for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix < SIM_OBJECTS_ALL; mix++) {
+    for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix < SIM_OBJECTS_ANY; mix++) {
         const struct sim_options options = busy_options(mix);
         unsigned seeds_needed[PLANT_COUNT];
         /* None needs more on average. */
@@ -32,7 +32,7 @@ static void every_planted_bug_is_found(void **state)
 static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
-    for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix <= SIM_OBJECTS_ALL; mix++) {
+    for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix < SIM_OBJECTS_ANY; mix++) {
         const struct sim_options options = busy_options(mix);
         plant_assert_none_found(&options, 1);
     }
