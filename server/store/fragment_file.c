@@ -362,6 +362,8 @@ static int write_extents(struct fragment_file *file, struct slice fragment, cons
 {
     const bool is_streamed =
         is_large(fragment.bytes) && atomic_fetch_add(&file->unread_bytes, fragment.bytes) >= STREAM_BYTES_MIN;
+    if (is_large(fragment.bytes))
+        atomic_store(&file->new_blocks[extents[0].block % NEW_FRAGMENT_COUNT], 1 + extents[0].block);
     size_t offset = 0;
     int code = 0;
     for (uint32_t i = 0; i < extent_count && code == 0; i++) {
@@ -448,7 +450,9 @@ static int read_extents(int descriptor, const struct extent *extents, uint32_t e
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                    uint8_t *to, size_t bytes)
 {
-    if (is_large(bytes))
+    uint_fast64_t mark = 1 + extents[0].block;
+    if (is_large(bytes) &&
+        atomic_compare_exchange_strong(&file->new_blocks[extents[0].block % NEW_FRAGMENT_COUNT], &mark, 0))
         atomic_store(&file->unread_bytes, 0);
     return read_extents(file->descriptor, extents, extent_count, to, bytes) ? AREG_ECORRUPT : AREG_OK;
 }

@@ -20,8 +20,11 @@
 
 #include <stdatomic.h>
 
-/** After so many bytes of large fragments were written and none was read, more of them bypass the page cache. */
-enum { STREAM_BYTES_MIN = 64 << 20 };
+enum {
+    /* After so many bytes of large fragments were written and no new one was read, more bypass the page cache. */
+    STREAM_BYTES_MIN = 64 << 20,
+    NEW_FRAGMENT_COUNT = 251, /* a prime, because fragments of one size follow each other */
+};
 
 /** How a file system gives space. */
 struct disk_traits {
@@ -37,7 +40,8 @@ struct dropped_extent {
 struct fragment_file {
     int descriptor;
     int direct_descriptor;             /* the same file with O_DIRECT; -1: all writes use the page cache */
-    atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of one */
+    atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of a new one */
+    atomic_uint_fast64_t new_blocks[NEW_FRAGMENT_COUNT]; /* 1 + the first block of the latest ones, until it is read */
     struct blocks blocks;
     struct disk_batch batch;
 

@@ -108,6 +108,17 @@ static void a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read(voi
     assert_int_equal(disk.direct_count, 1);
 }
 
+static void a_fragment_that_was_read_before_ends_no_stream(void **state)
+{
+    (void)state;
+    assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
+    assert_reads_back(LARGE_BYTES);
+    atomic_store(&disk.file.unread_bytes, STREAM_BYTES_MIN);
+    assert_reads_back(LARGE_BYTES);
+    assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
+    assert_int_equal(disk.direct_count, 1);
+}
+
 static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(void **state)
 {
     (void)state;
@@ -387,6 +398,7 @@ int main(void)
     disk.random = test_random();
     const struct CMUnitTest tests[] = {
         WITH_FILE(a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read),
+        WITH_FILE(a_fragment_that_was_read_before_ends_no_stream),
         WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
         WITH_FILE(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),
