@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # areg, through one S3 gateway. Settings, with the default first:
-#   CODE=rs:5,3  or another rs:N,K or repl:N
+#   CODE=ec:3+2  or another code
 #   SHARDS=64    of the object pool
 #   PREFIX=DIR   an installation or a build directory (default: build and use build/release)
 
 peer=areg-s3
 # shellcheck source=tests/peers/lib.sh
 source "$(dirname "$0")/lib.sh"
-: "${CODE:=rs:5,3}" "${SHARDS:=64}"
+: "${CODE:=ec:3+2}" "${SHARDS:=64}"
 mode=$STORE-$CODE-$SHARDS
 prefix=$(realpath -m "${PREFIX:-$root/build/release}")
 

@@ -64,7 +64,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--registers", type=int, default=10**7, metavar="N", help="of the case host (default: 10000000)")
     loads, peers = list(stores.S3_LOADS), list(stores.S3_PEERS)
     add("--s3-sizes", nargs="+", choices=loads, default=loads, help="of the case s3 (default: all)")
-    add("--s3-peers", nargs="*", choices=peers, default=peers, help="without a name: none (default: both)")
+    add("--s3-peers", nargs="*", choices=peers, default=peers, help="without a name: none (default: all)")
     add("--prepare", action="store_true", help="only fill the large clusters; this needs no idle machine")
     return parser
 

@@ -5,9 +5,13 @@ import itertools
 from clusters import Cluster, Point, all_fresh
 from comparison import Comparison, key_count_for, only
 
-S3_PEERS = {"MinIO": "minio", "SeaweedFS": "weed"}  # with their programs
-# Bytes of an object, outstanding requests, objects in a round, and the goal for the CPU time relative to MinIO's.
-S3_LOADS = {"4KiB": (4 << 10, 16, 4096, 0.5), "1MiB": (1 << 20, 16, 256, 0.9), "256MiB": (256 << 20, 1, 2, 1.7)}
+S3_PEERS = {"MinIO": "minio", "MinIO-1": "minio", "SeaweedFS": "weed"}  # with their programs
+# Bytes of an object, outstanding requests, objects in a round, and the goals for the CPU time relative to MinIO's.
+S3_LOADS = {
+    "4KiB": (4 << 10, 16, 2048, {"put": 0.12, "get": 0.10}),
+    "1MiB": (1 << 20, 16, 256, {"put": 0.35, "get": 0.25}),
+    "256MiB": (256 << 20, 1, 2, {"put": 0.7, "get": 0.7}),
+}
 
 
 def case_small(bench: Comparison) -> None:
@@ -43,7 +47,7 @@ def case_mib(bench: Comparison) -> None:
 
 def s3_load(bench: Comparison, clusters: dict[str, Cluster], load: str) -> None:
     """Each put creates an object. Whole passes are measured, since a time limit would cut long requests."""
-    size, outstanding, count, minio_goal = S3_LOADS[load]
+    size, outstanding, count, goals = S3_LOADS[load]
     prefixes = (f"new{i}-" for i in itertools.count())
 
     def turn(cluster: Cluster, op: str) -> Point:
@@ -58,15 +62,17 @@ def s3_load(bench: Comparison, clusters: dict[str, Cluster], load: str) -> None:
         results = bench.in_turns(clusters, lambda cluster: turn(cluster, op))
         case = f"S3 {name} {load}, {outstanding} outstanding"
         for peer in bench.options.s3_peers:
-            bench.add_costs(case, only(results, "areg", peer), cpu=minio_goal if peer == "MinIO" else 1)
+            bench.add_costs(case, only(results, "areg", peer), cpu=goals[name] if peer == "MinIO" else 0)
         if not bench.options.s3_peers:
             bench.add_costs(case, results)
 
 
 def case_s3(bench: Comparison) -> None:
-    """objects through the S3 gateway: beside MinIO and SeaweedFS"""
+    """objects through the S3 gateway: beside MinIO, as five servers and as one, and SeaweedFS"""
+    peers = {"MinIO": Cluster("minio", "s3"), "MinIO-1": Cluster("minio", "s3-1", settings={"SERVERS": "1"}),
+             "SeaweedFS": Cluster("seaweedfs", "s3")}  # fmt: skip
     clusters = {"areg": Cluster("areg-s3", "s3", bench.options.prefix)}
-    clusters |= {peer: Cluster(peer.lower(), "s3") for peer in bench.options.s3_peers}
+    clusters |= {peer: peers[peer] for peer in bench.options.s3_peers}
     for load in bench.options.s3_sizes:
         with all_fresh(clusters):
             s3_load(bench, clusters, load)
