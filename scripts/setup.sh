@@ -13,7 +13,7 @@ set -euo pipefail
 packages=(
     build-essential ccache cmake ninja-build pkg-config python3
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
-    libcmocka-dev libexpat1-dev libgnutls28-dev libmicrohttpd-dev patchelf
+    libcmocka-dev libexpat1-dev libgnutls28-dev libjansson-dev libmicrohttpd-dev patchelf
 )
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)

@@ -10,10 +10,14 @@
 #include <sys/socket.h>
 
 enum {
-    CONNECTION_BYTES = 256 << 10, /* the buffers of HTTP and TLS, a request, and the used part of a stack */
+    CONNECTION_BYTES = 384 << 10, /* the buffers of HTTP and TLS, a request, its stack, and an idle handle */
     PROCESS_BYTES = 96 << 20,     /* the code, and the buffers that the library keeps for reuse and for slow hosts */
     PROGRESS_BYTES = 64 << 10,
+    SLOW_NS_PER_BYTE = 250, /* a client is slow once it is a second behind this pace */
 };
+
+/* A stranger waits as if it had come so much later. */
+#define STRANGER_DELAY_NS (5 * SECOND)
 
 /* A client has stalled if it takes longer than this for PROGRESS_BYTES. */
 static const uint64_t PATIENCE_NS[SHARE_COUNT] = {[SHARE_BUFFER] = 2 * SECOND, [SHARE_STREAM] = 20 * SECOND};
@@ -24,10 +28,14 @@ struct connection {
     _Atomic uint64_t progress_ns;
     _Atomic uint64_t entered_ns; /* 0: the gateway waits for the client */
     uint64_t moved_bytes;
+    uint64_t left_ns;
+    uint64_t lag_ns;
     /* These change only under the lock. */
     TAILQ_ENTRY(connection) in_all;
     TAILQ_ENTRY(connection) in_queue;
     pthread_cond_t woken;
+    uint64_t rank_ns; /* its place in the queue */
+    bool is_user;
     bool is_waiting;
     bool is_evicted;
     uint64_t held_bytes[SHARE_COUNT];
@@ -35,12 +43,15 @@ struct connection {
 
 void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max)
 {
+    const uint64_t count_max = memory_bytes >> 20;
+    const uint64_t shared_bytes = memory_bytes - count_max * CONNECTION_BYTES - PROCESS_BYTES;
     *admission = (struct admission){
         .lock = PTHREAD_MUTEX_INITIALIZER,
-        .connection_count_max = (unsigned)u64_min(connection_count_max, memory_bytes / 4 / CONNECTION_BYTES),
-        .shares[SHARE_WORK].bytes = memory_bytes / 8,
-        .shares[SHARE_BUFFER].bytes = memory_bytes / 8,
-        .shares[SHARE_STREAM].bytes = memory_bytes / 2 - PROCESS_BYTES,
+        .connection_count_max = (unsigned)u64_min(connection_count_max, count_max),
+        .shares[SHARE_WORK].bytes = shared_bytes / 5,
+        .shares[SHARE_BUFFER].bytes = shared_bytes / 5,
+        .shares[SHARE_STREAM].bytes = shared_bytes / 2,
+        .shares[SHARE_TURN].bytes = shared_bytes / 10,
     };
     TAILQ_INIT(&admission->connections);
     for (unsigned i = 0; i < SHARE_COUNT; i++)
@@ -63,6 +74,7 @@ static void unlist(struct connection *connection)
 {
     TAILQ_REMOVE(&connection->admission->connections, connection, in_all);
     connection->admission->figures.connection_count--;
+    connection->admission->stranger_count -= !connection->is_user;
 }
 
 /* Its thread finds the connection lost, and releases its memory. */
@@ -81,10 +93,11 @@ static void evict(struct connection *connection)
 /* Among the holders of a share, or with SHARE_COUNT among all. NULL: the gateway works for each of them. */
 static struct connection *find_slowest(const struct admission *admission, enum share_kind share)
 {
+    const bool spares_users = share == SHARE_COUNT && 2 * admission->stranger_count > admission->connection_count_max;
     struct connection *slowest = NULL;
     for (struct connection *at = TAILQ_FIRST(&admission->connections); at; at = TAILQ_NEXT(at, in_all))
         if ((share == SHARE_COUNT ? !at->entered_ns || at->is_waiting : !at->entered_ns && at->held_bytes[share]) &&
-            (!slowest || at->progress_ns < slowest->progress_ns))
+            !(spares_users && at->is_user) && (!slowest || at->progress_ns < slowest->progress_ns))
             slowest = at;
     return slowest;
 }
@@ -108,6 +121,7 @@ struct connection *connection_create(struct admission *admission, int fd)
         .admission = admission, .fd = fd, .progress_ns = clock_now_ns(), .woken = PTHREAD_COND_INITIALIZER};
     pthread_mutex_lock(&admission->lock);
     TAILQ_INSERT_TAIL(&admission->connections, connection, in_all);
+    admission->stranger_count++;
     if (++admission->figures.connection_count > admission->connection_count_max) {
         struct connection *slowest = find_slowest(admission, SHARE_COUNT);
         evict(slowest ? slowest : connection);
@@ -133,9 +147,26 @@ void connection_destroy(struct connection *connection)
     free(connection);
 }
 
+void connection_trust(struct connection *connection)
+{
+    if (connection->is_user)
+        return;
+    pthread_mutex_lock(&connection->admission->lock);
+    connection->admission->stranger_count -= !connection->is_evicted;
+    connection->is_user = true;
+    pthread_mutex_unlock(&connection->admission->lock);
+}
+
 void connection_enter(struct connection *connection)
 {
-    connection->entered_ns = clock_now_ns();
+    const uint64_t now_ns = clock_now_ns();
+    connection->lag_ns = u64_min(connection->lag_ns + (now_ns - connection->left_ns), 2 * SECOND);
+    connection->entered_ns = now_ns;
+}
+
+void connection_begin_request(struct connection *connection)
+{
+    connection->lag_ns = 0;
 }
 
 uint64_t connection_leave(struct connection *connection, uint64_t moved_bytes)
@@ -145,8 +176,15 @@ uint64_t connection_leave(struct connection *connection, uint64_t moved_bytes)
     connection->moved_bytes += moved_bytes;
     connection->progress_ns = connection->moved_bytes >= PROGRESS_BYTES ? now_ns : connection->progress_ns + worked_ns;
     connection->moved_bytes = connection->moved_bytes >= PROGRESS_BYTES ? 0 : connection->moved_bytes;
+    connection->lag_ns -= u64_min(connection->lag_ns, moved_bytes * SLOW_NS_PER_BYTE);
+    connection->left_ns = now_ns;
     connection->entered_ns = 0;
     return worked_ns;
+}
+
+bool connection_must_yield(const struct connection *connection)
+{
+    return connection->lag_ns > SECOND || connection->admission->shares[SHARE_STREAM].waiting_count > 0;
 }
 
 /* ---------------------------------------------------------------- memory */
@@ -190,15 +228,27 @@ static bool await_turn(struct connection *connection, struct reservation wanted,
     struct admission *admission = connection->admission;
     for (uint64_t now_ns; !connection->is_evicted && (now_ns = clock_now_ns()) < deadline_ns;) {
         const bool is_first = TAILQ_FIRST(&admission->shares[wanted.share].queue) == connection;
+        if (take(connection, wanted))
+            return true;
         if (is_first)
             evict_stalled(admission, wanted, now_ns);
         const uint64_t until_ns = is_first ? now_ns + SECOND / 10 : deadline_ns;
         const struct timespec until = {(time_t)(until_ns / SECOND), (long)(until_ns % SECOND)};
         pthread_cond_clockwait(&connection->woken, &admission->lock, CLOCK_MONOTONIC, &until);
-        if (take(connection, wanted))
-            return true;
     }
     return false;
+}
+
+static void enqueue(struct connection *connection, struct share *share)
+{
+    struct connection *later = TAILQ_FIRST(&share->queue);
+    connection->rank_ns = clock_now_ns() + (connection->is_user ? 0 : STRANGER_DELAY_NS);
+    while (later && later->rank_ns <= connection->rank_ns)
+        later = TAILQ_NEXT(later, in_queue);
+    if (later)
+        TAILQ_INSERT_BEFORE(later, connection, in_queue);
+    else
+        TAILQ_INSERT_TAIL(&share->queue, connection, in_queue);
 }
 
 bool connection_reserve(struct connection *connection, struct reservation wanted, uint64_t deadline_ns)
@@ -208,11 +258,13 @@ bool connection_reserve(struct connection *connection, struct reservation wanted
     pthread_mutex_lock(&admission->lock);
     bool is_held = take(connection, wanted);
     if (!is_held && deadline_ns > 0) {
-        TAILQ_INSERT_TAIL(&share->queue, connection, in_queue);
+        enqueue(connection, share);
         connection->is_waiting = true;
+        share->waiting_count++;
         admission->figures.waiting_count++;
         is_held = await_turn(connection, wanted, deadline_ns);
         admission->figures.waiting_count--;
+        share->waiting_count--;
         connection->is_waiting = false;
         TAILQ_REMOVE(&share->queue, connection, in_queue);
         wake_first(share);

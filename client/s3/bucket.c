@@ -1,5 +1,7 @@
 #include "client/s3/bucket.h"
 
+#include "core/text/append.h"
+
 enum { RECORD_NAME_BYTES = sizeof BUCKETS_PREFIX + BUCKET_NAME_BYTES_MAX };
 
 struct lookup lookup_begin(struct request *request, const char *name)
@@ -13,13 +15,6 @@ struct lookup lookup_begin(struct request *request, const char *name)
     return lookup;
 }
 
-void lookup_close(struct request *request, struct areg_call *call)
-{
-    if (call)
-        request_await(request, areg_call_cancel(request->client, call), call);
-    areg_call_free(call);
-}
-
 /* ---------------------------------------------------------------- the record */
 
 static size_t record_name(const char *bucket, char name[RECORD_NAME_BYTES])
@@ -27,52 +22,119 @@ static size_t record_name(const char *bucket, char name[RECORD_NAME_BYTES])
     return (size_t)snprintf(name, RECORD_NAME_BYTES, BUCKETS_PREFIX "%s", bucket);
 }
 
+static enum areg_error read_settings(struct areg_object *record, struct bucket *bucket)
+{
+    size_t bytes = areg_object_info(record)->bytes;
+    if (bytes == 0)
+        return AREG_OK;
+    struct buffer *buffer = buffer_create(bytes);
+    if (!buffer)
+        return AREG_ENOMEM;
+    bucket->settings = slice_of(buffer, 0, bytes);
+    return areg_object_read(record, 0, buffer_at(buffer), bytes, &bytes);
+}
+
+static void warn_of_loss(struct gateway *gateway, const struct bucket *bucket)
+{
+    static const char *const names[] = {"ACL", "policy", "CORS rules", "lifecycle rules", "tags"};
+    char lost[64] = "";
+    for (enum setting setting = SETTING_ACL; setting <= SETTING_TAGS; setting++)
+        if (bucket_has_lost(bucket, setting))
+            text_append(lost, sizeof lost, "%s%s", lost[0] ? ", " : "", names[setting]);
+    if (lost[0] && gateway_may_warn(&gateway->loss_warning_ns))
+        log_write(&gateway->log, LOG_WARN,
+                  "a gateway of release 0.2.0 has dropped settings of the bucket %s; put or delete its %s",
+                  bucket->name, lost);
+}
+
 enum s3_error bucket_read(struct request *request, const char *name, struct bucket *bucket)
 {
     char key[RECORD_NAME_BYTES];
     struct areg_object *record;
-    const enum areg_error error = areg_object_open(request->client, key, record_name(name, key), NULL, &record);
+    __attribute__((cleanup(bucket_fini))) struct bucket found = {0};
+    enum areg_error error = areg_object_open(request->client, key, record_name(name, key), NULL, &record);
     if (error)
         return error == AREG_ENOTFOUND ? S3_NO_BUCKET : request_outcome(request, error);
-    const bool is_valid = bucket_decode(areg_object_info(record), bucket);
+    const struct areg_object_info *info = areg_object_info(record);
+    const bool is_valid = bucket_decode(info, &found) && info->bytes <= SETTINGS_BYTES_MAX;
+    error = is_valid ? read_settings(record, &found) : AREG_OK;
     areg_object_close(record);
-    return is_valid ? S3_OK
-                    : request_fail(request, S3_INTERNAL,
-                                   "the bucket's record is malformed; run: areg del --pool POOL %s", key);
-}
-
-enum s3_error bucket_open(struct request *request, const char *name, enum access access, struct bucket *bucket)
-{
-    const enum s3_error error = bucket_read(request, name, bucket);
-    return error || user_access(&request->user, name, bucket->owner) >= access ? error : S3_DENIED;
+    if (error)
+        return request_outcome(request, error);
+    if (!is_valid)
+        return request_fail(request, S3_INTERNAL, "the bucket's record is malformed; run: areg del --pool POOL %s",
+                            key);
+    warn_of_loss(request->gateway, &found);
+    bucket_fini(bucket);
+    *bucket = found;
+    found.settings = (struct slice){0};
+    return S3_OK;
 }
 
 enum s3_error bucket_confirm(struct request *request, struct bucket *bucket)
 {
-    struct bucket now = *bucket;
-    const enum s3_error error = S3_PLANTED("s3-bucket-no-recheck") ? S3_OK : bucket_read(request, bucket->name, &now);
-    if (error || now.id != bucket->id)
-        return error ? error : S3_NO_BUCKET;
-    *bucket = now;
-    return S3_OK;
+    struct bucket now = {0};
+    if (S3_PLANTED("s3-bucket-no-recheck"))
+        return S3_OK;
+    const enum s3_error error = bucket_read(request, bucket->name, &now);
+    const bool is_same = !error && now.id == bucket->id;
+    bucket_fini(is_same ? bucket : &now);
+    if (is_same)
+        *bucket = now;
+    return error || is_same ? error : S3_NO_BUCKET;
 }
 
 enum areg_error bucket_write(struct request *request, struct bucket *bucket, const struct areg_id *base)
 {
     char key[RECORD_NAME_BYTES];
+    char metadata[REGION_BYTES_MAX + 1];
     uint8_t label[AREG_LABEL_BYTES_MAX];
     const struct areg_object_options options = {.flags = AREG_OBJECT_HAS_SIZE | (base ? 0 : AREG_OBJECT_IF_ABSENT),
-                                                .metadata = bucket->region,
-                                                .metadata_bytes = strlen(bucket->region),
+                                                .metadata = metadata,
+                                                .metadata_bytes = bucket_encode_metadata(bucket, metadata),
                                                 .label = label,
                                                 .label_bytes = bucket_encode(bucket, label),
-                                                .base = base};
+                                                .base = base,
+                                                .size_bytes = bucket->settings.bytes};
     struct areg_object *record;
     enum areg_error error = areg_object_create(request->client, key, record_name(bucket->name, key), &options, &record);
+    error = error ? error : areg_object_write(record, bucket->settings.at, bucket->settings.bytes);
     error = error ? error : areg_object_commit(record, NULL);
     if (!error)
         bucket->record_id = areg_object_info(record)->id;
     areg_object_close(record);
+    return error;
+}
+
+enum areg_error bucket_mark(struct request *request, struct bucket *bucket)
+{
+    char key[RECORD_NAME_BYTES];
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+    bucket->is_deleting = true;
+    const struct areg_object_options options = {
+        .label = label, .label_bytes = bucket_encode(bucket, label), .base = &bucket->record_id};
+    return areg_object_update(request->client, key, record_name(bucket->name, key), &options);
+}
+
+enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document)
+{
+    struct bucket *bucket = &request->bucket;
+    enum s3_error error = S3_OK;
+    for (uint64_t since_ns = 0; !error;) {
+        if (slice_equal(bucket_setting(bucket, setting), document) && !bucket_has_lost(bucket, setting))
+            return S3_OK;
+        if (!bucket_set(bucket, setting, document))
+            return S3_NO_MEMORY;
+        bucket->is_deleting =
+            false; /* A gateway of 0.2.0 would clear the mark at its next put, and drop the settings. */
+        const enum areg_error outcome = bucket_write(request, bucket, &bucket->record_id);
+        if (!outcome && setting == SETTING_LIFECYCLE)
+            expirer_wake(&request->gateway->expirer);
+        if (outcome != AREG_ESTALE)
+            return request_outcome(request, outcome);
+        error = request_back_off(request, &since_ns);
+        error = error ? error : bucket_confirm(request, bucket);
+    }
     return error;
 }
 

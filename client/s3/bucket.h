@@ -13,17 +13,17 @@ struct lookup {
 };
 
 struct lookup lookup_begin(struct request *request, const char *name);
-/** Ends a read of any state, and frees it. NULL is allowed. */
-void lookup_close(struct request *request, struct areg_call *call);
 
-/** S3_NO_BUCKET: it does not exist. */
+/** Replace `*bucket`, unless it fails. S3_NO_BUCKET: it does not exist. */
 enum s3_error bucket_read(struct request *request, const char *name, struct bucket *bucket);
-/** Also check the user's permission. */
-enum s3_error bucket_open(struct request *request, const char *name, enum access access, struct bucket *bucket);
 /** Read the record again. S3_NO_BUCKET: it is no longer that of the same bucket. */
 enum s3_error bucket_confirm(struct request *request, struct bucket *bucket);
 /** Write the record only over `base`, or with NULL only if it is absent. */
 enum areg_error bucket_write(struct request *request, struct bucket *bucket, const struct areg_id *base);
+/** Mark the record as deleting, if it is still this one. It keeps its id, and full hosts allow that. */
+enum areg_error bucket_mark(struct request *request, struct bucket *bucket);
+/** Change one setting of the request's bucket. An empty document deletes it. */
+enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document);
 /** Delete the record, if it is still this one. */
 enum areg_error bucket_erase(struct request *request, const struct bucket *bucket);
 

@@ -3,6 +3,7 @@
  * library, and so moves pieces while the threads of requests wait for their clients.
  */
 #include "client/s3/commands.h"
+#include "client/s3/protocol/lifecycle.h"
 #include "client/s3/server.h"
 #include "client/s3/stored.h"
 #include "core/minmax.h"
@@ -33,6 +34,7 @@ struct service {
     bool allows_plain;
     uint64_t memory_bytes;
     uint64_t idle_ms;
+    uint64_t day_ms;
     uint64_t ready_fd; /* 0: none */
 
     struct gateway gateway;
@@ -150,6 +152,7 @@ static void serve(struct service *service)
     while (gateway->request_count > 0 && clock_now_ms() < until_ms && tick(service))
         continue;
     server_close(service->server, gateway);
+    expirer_stop(gateway);
 }
 
 /* ---------------------------------------------------------------- starting */
@@ -160,8 +163,8 @@ static void set_limits(struct service *service)
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
     const unsigned count = (unsigned)getdtablesize();
-    admission_init(&service->gateway.admission, service->memory_bytes,
-                   count - (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + SPARE_CONNECTION_COUNT));
+    const unsigned own_count = (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + 2 * SPARE_CONNECTION_COUNT);
+    admission_init(&service->gateway.admission, service->memory_bytes, (count - own_count) / 2); /* each with a spool */
     /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
     mallopt(M_ARENA_MAX, 1); /* Each further heap would keep its own freed memory. */
     mallopt(M_MMAP_THRESHOLD, 8 << 20);
@@ -232,9 +235,13 @@ static enum areg_error start(struct service *service)
     note_probe(service, error);
     if (secret_generate(&first_id, sizeof first_id))
         gateway->next_request_id = first_id;
-    if (log_start(&gateway->log) == AREG_OK)
+    gateway->is_encrypted = areg_has_value_keys(service->client);
+    if (log_start(&gateway->log) == AREG_OK && expirer_start(gateway, service->day_ms / 1000))
         service->server = server_open(gateway, fd, service->tls);
-    return service->server ? AREG_OK : why_fail(service->why, AREG_EIO, "out of memory, threads or file descriptors");
+    if (service->server)
+        return AREG_OK;
+    expirer_stop(gateway);
+    return why_fail(service->why, AREG_EIO, "out of memory, threads or file descriptors");
 }
 
 static void announce(const struct call *call, struct service *service)
@@ -242,6 +249,9 @@ static void announce(const struct call *call, struct service *service)
     const struct gateway *gateway = &service->gateway;
     log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users: %zu", service->endpoint,
               gateway->admission.connection_count_max, gateway->users.count);
+    if (gateway->expirer.day_s != DAY_S)
+        log_write(&gateway->log, LOG_WARN, "objects expire early: a day of the lifecycle rules has %u s",
+                  (unsigned)gateway->expirer.day_s);
     if (service->metrics_server)
         log_write(&gateway->log, LOG_INFO, "metrics at http://%s/metrics",
                   http_server_address(service->metrics_server));
@@ -278,6 +288,8 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
          "limit the memory; each MiB allows one connection (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
         {"idle-timeout", 0, FLAG_TIME, &service->idle_ms, "TIME", "close a silent connection after TIME (default: 60s)",
          1000, 86400000},
+        {"lifecycle-day", 0, FLAG_TIME, &service->day_ms, "TIME",
+         "only for tests: expire objects as if a day had TIME (default: 24h)", 1000, 86400000},
         {"metrics", 0, FLAG_TEXT, &service->metrics_listen, "ADDRESS",
          "serve /metrics, /healthz and /readyz on HOST:PORT (default: none)", 0, 0},
         {"log-format", 0, FLAG_TEXT, &service->log_format, "FORMAT", "text or json (default: text)", 0, 0},
@@ -309,7 +321,8 @@ static enum exit_code run_serve(struct call *call)
                               .listen = "7680",
                               .log_format = "text",
                               .memory_bytes = 1 << 30,
-                              .idle_ms = 60000};
+                              .idle_ms = 60000,
+                              .day_ms = DAY_S * UINT64_C(1000)};
     struct gateway *gateway = &service.gateway;
     enum exit_code code;
     if (!parse(call, &service, &code))
@@ -346,7 +359,8 @@ const struct command command_serve = {
     .synopsis = "serve [FLAG...]",
     .summary = "run a gateway",
     .text = "Serve an object pool, and print the endpoint. A gateway has no state, so any number may serve one pool.\n"
-            "SIGHUP reloads the users and the certificate. After SIGTERM, requests have 10 s to finish.",
+            "SIGHUP reloads the users and the certificate. After SIGTERM, requests have 10 s to finish.\n"
+            "Each slow upload or download keeps up to 4 MiB in $TMPDIR (default: /var/tmp).",
     .examples = "  areg-s3 serve --pool s3 --users users.conf\n"
                 "  areg-s3 serve --pool s3 --listen 0.0.0.0:7680 --tls-cert cert.pem --tls-key key.pem\n",
     .run = run_serve,

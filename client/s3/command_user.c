@@ -92,12 +92,15 @@ static enum exit_code run_add(struct call *call)
 {
     EDIT edit = {.path = USERS_PATH};
     struct flag_texts read = {0};
+    struct flag_texts append = {0};
     struct flag_texts write = {0};
     bool creates = false;
     const struct flag flags[] = {
         USERS_FLAG(&edit.path),
         {"create-buckets", 0, FLAG_SWITCH, &creates, NULL, "may create buckets, and use and delete them", 0, 0},
         {"read", 0, FLAG_TEXTS, &read, "PATTERNS", "may list and read these buckets: 'photos,logs-*'", 0, 0},
+        {"append", 0, FLAG_TEXTS, &append, "PATTERNS",
+         "may list, read and create objects, but not replace or delete them", 0, 0},
         {"write", 0, FLAG_TEXTS, &write, "PATTERNS", "may list, read, write and delete objects in these buckets", 0, 0},
         {0}};
     enum exit_code code;
@@ -108,6 +111,7 @@ static enum exit_code run_add(struct call *call)
         return call_fail(call, EXIT_CODE_CONFLICT, "the user %s exists; delete it first, or edit %s", name, edit.path);
     const char *problem = users_set(&edit.users, "user", name);
     problem = problem ? problem : set_patterns(&edit.users, "read", &read);
+    problem = problem ? problem : set_patterns(&edit.users, "append", &append);
     problem = problem ? problem : set_patterns(&edit.users, "write", &write);
     problem = problem || !creates ? problem : users_set(&edit.users, "create_buckets", "yes");
     if (problem)
@@ -118,8 +122,9 @@ static enum exit_code run_add(struct call *call)
         return call_fail(call, EXIT_CODE_ERROR, "the system gives no random numbers; nothing was changed");
     if ((code = edit_commit(call, &edit)))
         return code;
-    if (!creates && !user->read[0] && !user->write[0])
-        call_say(call, "without --create-buckets, --read or --write, %s can use only buckets that it owns", name);
+    if (!creates && !user->read[0] && !user->append[0] && !user->write[0])
+        call_say(call, "without --create-buckets, --read, --append or --write, %s can use only buckets that it owns",
+                 name);
     if (call->flags.json) {
         struct json_writer json = json_begin_document(stdout);
         json_string(&json, "name", name);
@@ -163,6 +168,7 @@ static void print_json(const struct users *users)
         json_string(&json, "access_key", user->access_key);
         json_string(&json, "read", user->read);
         json_string(&json, "write", user->write);
+        json_string(&json, "append", user->append);
         json_end_object(&json);
     }
     json_end_array(&json);
@@ -180,6 +186,7 @@ static void print_table(const struct users *users)
                                {"CREATES BUCKETS", -1, offsetof(struct row, creates)},
                                {"READ", -1, offsetof(struct row, user.read)},
                                {"WRITE", -1, offsetof(struct row, user.write)},
+                               {"APPEND", -1, offsetof(struct row, user.append)},
                                {0}};
     table_fit(columns, NULL);
     for (size_t i = 0; i < users->count; i++)

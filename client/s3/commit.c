@@ -51,7 +51,11 @@ static enum s3_error look(struct request *request, const struct conditions *cond
     enum s3_error error = target_read(request, request->name, target);
     error = error ? error : bucket_confirm(request, &request->bucket);
     const bool is_repeat = completion && memcmp(&target->id, &completion->upload.id, sizeof target->id) == 0;
-    return error || is_repeat ? error : target_check(target, conditions);
+    if (error || is_repeat || (error = target_check(target, conditions)))
+        return error;
+    return request->only_appends && target->state == TARGET_PRESENT && !S3_PLANTED("s3-append-replaces")
+               ? S3_ONLY_APPENDS
+               : S3_OK;
 }
 
 enum s3_error commit_object(struct request *request, const struct s3_label *label, const struct completion *completion)
@@ -69,13 +73,15 @@ enum s3_error commit_object(struct request *request, const struct s3_label *labe
     for (uint64_t since_ns = 0; !error;) {
         options.flags = target.state == TARGET_ABSENT && !is_blind ? AREG_OBJECT_IF_ABSENT : 0;
         options.base = target.state == TARGET_ABSENT || is_blind ? NULL : &target.id;
-        const enum areg_error outcome = completion
-                                            ? areg_upload_complete(request->client, &completion->upload,
-                                                                   completion->parts, completion->part_count, &options)
-                                            : areg_object_commit(request->writer, &options);
+        struct areg_call *call = request->writer.call;
+        const enum areg_error outcome =
+            completion ? areg_upload_complete(request->client, &completion->upload, completion->parts,
+                                              completion->part_count, &options)
+                       : request_await(request, areg_call_commit(request->client, call, &options), call);
         if (!outcome)
-            return commit_confirm(request, completion ? completion->upload.id : areg_object_info(request->writer)->id);
-        error = outcome == AREG_ESTALE ? request_back_off(request, &since_ns) : request_outcome(request, outcome);
+            return commit_confirm(request, completion ? completion->upload.id : call->object->id);
+        error = outcome == AREG_ESTALE ? request_back_off(request, &since_ns)
+                                       : request_call_outcome(request, outcome, call);
         error = error ? error : look(request, &conditions, completion, &target);
     }
     return error;

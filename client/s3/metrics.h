@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-enum { METERED_OPERATIONS_MAX = 48, METERED_STATUSES_MAX = 24 };
+enum { METERED_OPERATIONS_MAX = 80, METERED_STATUSES_MAX = 24 };
 
 struct s3_metrics {
     pthread_mutex_t lock;
@@ -25,6 +25,10 @@ struct s3_metrics {
     } operations[METERED_OPERATIONS_MAX];
     _Atomic uint64_t received_bytes;
     _Atomic uint64_t sent_bytes;
+    _Atomic uint64_t spool_count;
+    _Atomic uint64_t expired_count;
+    _Atomic uint64_t aborted_count;
+    _Atomic uint64_t failed_pass_count;
     /* Only for the thread of the metrics' server. */
     struct process_series process;
     struct draft page;

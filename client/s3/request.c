@@ -52,6 +52,13 @@ enum areg_error request_await(struct request *request, enum areg_error error, st
     return error ? error : call->error;
 }
 
+void request_close_call(struct request *request, struct areg_call *call)
+{
+    if (call)
+        request_await(request, areg_call_cancel(request->client, call), call);
+    areg_call_free(call);
+}
+
 enum s3_error request_back_off(struct request *request, uint64_t *since_ns)
 {
     const uint64_t now_ns = clock_now_ns();
@@ -75,10 +82,9 @@ enum s3_error request_reserve(struct request *request, struct reservation wanted
     return S3_OK;
 }
 
-/* A piece under way takes twice its size, with its parity or its plaintext. A writer also fills the next one. */
-uint64_t stream_bytes(uint64_t bytes)
+enum s3_error request_await_memory(struct request *request, struct reservation wanted)
 {
-    return WORK_BYTES + 2 * u64_min(bytes, WINDOW_COUNT * PIECE_BYTES + PIECE_BYTES / 2);
+    return connection_reserve(request->connection, wanted, clock_now_ns() + WAIT_NS_MAX) ? S3_OK : S3_NO_MEMORY;
 }
 
 /* ---------------------------------------------------------------- arguments */

@@ -9,6 +9,7 @@
 #include "client/s3/protocol/payload.h"
 #include "client/s3/protocol/plant.h"
 #include "client/s3/protocol/xml.h"
+#include "client/s3/spool.h"
 #include "client/s3/stored.h"
 
 #define PUT_BYTES_MAX (UINT64_C(5) << 30)
@@ -30,8 +31,8 @@ struct reply {
     unsigned status;
     struct draft headers; /* names and values, each with a NUL */
     struct draft body;
-    /* In place of `body`: `bytes` (or LENGTH_UNKNOWN) from `produce`, which lends them until its next call. */
-    enum s3_error (*produce)(struct request *request, size_t bytes_max, struct slice *data);
+    /* In place of `body`: `bytes` (or LENGTH_UNKNOWN) from `produce`. `*bytes` is the room, and then the result. */
+    enum s3_error (*produce)(struct request *request, char *to, size_t *bytes);
     uint64_t bytes;
     uint64_t sent_bytes;
 };
@@ -46,6 +47,19 @@ struct source {
     struct slice fetched; /* the first bytes of `left` */
 };
 
+/** An object or a part that is open for writing. */
+struct writer {
+    struct areg_call *call;
+    size_t filled_bytes; /* of the call's room, and not given to it yet */
+};
+
+/** See transfer.h. */
+struct transfer {
+    uint64_t object_bytes; /* at most; 0: the request moves no large object from or to its client */
+    bool lacks_spool;
+    struct spool spool;
+};
+
 struct request {
     struct gateway *gateway;
     struct connection *connection;
@@ -54,7 +68,8 @@ struct request {
     struct head head;
     const struct operation *operation; /* NULL: it is not known */
     struct signature signature;
-    struct user user;
+    struct user user;                   /* without a name if it has no signature, and there is no user "anonymous" */
+    bool only_appends;                  /* it may replace no object, and use only the user's own uploads */
     struct bucket bucket;               /* as it was first read; its id is 0 before */
     char name[AREG_NAME_BYTES_MAX + 1]; /* BUCKET/KEY */
     enum s3_error error;
@@ -63,16 +78,18 @@ struct request {
 
     struct payload payload;
     struct digests digests;
-    bool is_streamed;
-    struct draft body; /* unless it is streamed */
+    struct draft body; /* unless it is a stream */
+    struct post *post; /* of a form upload */
     struct metadata metadata;
+    bool asks_for_encryption;
+    const char *acl; /* that it asks for its object; or NULL */
 
     struct areg_client *client;
     uint64_t generation;       /* of the handles, when it took that one */
     struct reservation lacked; /* see request_reserve() */
-    struct areg_object *writer;
-    uint64_t written_bytes;
+    struct writer writer;
     struct source source;
+    struct transfer transfer;
     struct reply reply;
 };
 
@@ -83,6 +100,8 @@ enum s3_error request_fail(struct request *request, enum s3_error error, const c
 enum s3_error request_outcome(struct request *request, enum areg_error error);
 /** Wait for a call, unless beginning or resuming it has failed with `error`. Returns its outcome. */
 enum areg_error request_await(struct request *request, enum areg_error error, struct areg_call *call);
+/** End a call of any state, and free it. NULL is allowed. */
+void request_close_call(struct request *request, struct areg_call *call);
 /** Translate that outcome. `call` may be NULL. */
 enum s3_error request_call_outcome(struct request *request, enum areg_error error, const struct areg_call *call);
 /** Pause for a random time after a conflict. `*since_ns` is 0 at first. An error ends the retries. */
@@ -93,8 +112,8 @@ enum s3_error request_back_off(struct request *request, uint64_t *since_ns);
  * error, and is run again with the memory. So call it before any write.
  */
 enum s3_error request_reserve(struct request *request, struct reservation wanted);
-/** The memory for reading or writing so many bytes as a stream. */
-uint64_t stream_bytes(uint64_t bytes);
+/** Wait for memory. It must hold none except SHARE_BUFFER. */
+enum s3_error request_await_memory(struct request *request, struct reservation wanted);
 
 /** Parse `field.value`; if that is NULL, `*number` stays. */
 enum s3_error request_number(struct request *request, struct field field, uint64_t *number);

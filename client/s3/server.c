@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <microhttpd.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 
@@ -16,7 +17,8 @@
 
 enum {
     HTTP_BUFFER_BYTES = 96 << 10, /* for the heads of request and reply; the body arrives in half of it */
-    REPLY_BLOCK_BYTES = 256 << 10,
+    REPLY_BLOCK_BYTES = 128 << 10,
+    UNSENT_BYTES_MAX = 512 << 10, /* in the kernel, which would otherwise keep 4 MiB for each slow client */
     STACK_BYTES = 1 << 20,
     SILENCE_MS = 2000,
     STATUS_LOST = 499,
@@ -51,18 +53,17 @@ static ssize_t produce(void *arg, uint64_t position, char *to, size_t room_bytes
 {
     struct exchange *exchange = arg;
     struct request *request = &exchange->request;
-    struct slice data = {0};
+    size_t bytes = room_bytes;
     connection_enter(request->connection);
-    const enum s3_error error = request->reply.produce(request, room_bytes, &data);
+    const enum s3_error error = request->reply.produce(request, to, &bytes);
     request->error = error ? error : request->error;
-    if (data.bytes > 0)
-        memcpy(to, data.at, data.bytes);
-    request->reply.sent_bytes = position + data.bytes;
-    request->gateway->metrics.sent_bytes += data.bytes;
-    leave(exchange, data.bytes);
+    bytes = error ? 0 : bytes;
+    request->reply.sent_bytes = position + bytes;
+    request->gateway->metrics.sent_bytes += bytes;
+    leave(exchange, bytes);
     if (error)
         return MHD_CONTENT_READER_END_WITH_ERROR;
-    return data.bytes > 0 ? (ssize_t)data.bytes : MHD_CONTENT_READER_END_OF_STREAM;
+    return bytes > 0 ? (ssize_t)bytes : MHD_CONTENT_READER_END_OF_STREAM;
 }
 
 /* libmicrohttpd 1.0 sends no "100 Continue" for an empty body. botocore then takes the status of this reply for that of
@@ -76,6 +77,9 @@ static bool add_headers(struct MHD_Response *response, struct request *request)
 {
     struct draft *headers = &request->reply.headers;
     reply_header(request, "x-amz-request-id", "%s", request->id);
+    add_cors_headers(request);
+    if (request->asks_for_encryption && !request->error)
+        reply_header(request, "x-amz-server-side-encryption", "AES256");
     if (request->gateway->is_stopping || may_lack_continue(&request->head))
         reply_header(request, "Connection", "close");
     bool is_added = draft_flush(headers);
@@ -138,6 +142,7 @@ static bool take_head(struct exchange *exchange, const char *method)
 {
     struct request *request = &exchange->request;
     exchange->has_head = true;
+    connection_begin_request(request->connection);
     request->gateway->request_count++;
     request->begin_ns = clock_now_ns();
     request->head.method = method;
@@ -248,6 +253,8 @@ static void end_exchange(void *arg, struct MHD_Connection *http, void **context,
     digests_fini(&request->digests);
     payload_fini(&request->payload);
     head_fini(&request->head);
+    post_free(request->post);
+    bucket_fini(&request->bucket);
     free(exchange);
     *context = NULL;
 }
@@ -257,10 +264,12 @@ static void end_exchange(void *arg, struct MHD_Connection *http, void **context,
 static void note_connection(void *arg, struct MHD_Connection *http, void **context,
                             enum MHD_ConnectionNotificationCode code)
 {
-    if (code == MHD_CONNECTION_NOTIFY_STARTED)
-        *context = connection_create(&((struct gateway *)arg)->admission, fd_of(http));
-    else
+    if (code != MHD_CONNECTION_NOTIFY_STARTED) {
         connection_destroy(*context);
+        return;
+    }
+    setsockopt(fd_of(http), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){UNSENT_BYTES_MAX}, sizeof(int));
+    *context = connection_create(&((struct gateway *)arg)->admission, fd_of(http));
 }
 
 struct MHD_Daemon *server_open(struct gateway *gateway, int listen_fd, struct tls_files tls)

@@ -1,18 +1,22 @@
 #include "client/s3/source.h"
 
+#include "client/s3/access.h"
 #include "client/s3/bucket.h"
+#include "client/s3/transfer.h"
 #include "core/minmax.h"
 
-enum s3_error source_open(struct request *request, const char *bucket_name, const char *key)
+enum s3_error source_open(struct request *request, const char *bucket_name, const char *key, enum action action)
 {
     struct source *source = &request->source;
-    struct bucket bucket;
+    __attribute__((cleanup(bucket_fini))) struct bucket other = {0};
+    struct bucket *bucket = request->bucket.id == 0 ? &request->bucket : &other;
     char name[AREG_NAME_BYTES_MAX + 1];
     if (name_join(name, bucket_name, key))
         return S3_KEY_TOO_LONG;
     const struct lookup lookup = lookup_begin(request, name);
     source->call = lookup.call;
-    const enum s3_error error = bucket_open(request, bucket_name, ACCESS_READ, &bucket);
+    enum s3_error error = bucket_read(request, bucket_name, bucket);
+    error = error || action == ACTION_NONE ? error : access_check(request, bucket, action, key);
     if (error)
         return error;
     const enum areg_error outcome = request_await(request, lookup.error, lookup.call);
@@ -24,11 +28,11 @@ enum s3_error source_open(struct request *request, const char *bucket_name, cons
     label_etag(&source->label, source->etag);
     /* Both reads ran at once. Only the bucket's id shows that they belong together. */
     if (source->label.bucket_id == 0)
-        return bucket_confirm(request, &bucket);
-    return bucket_holds(&bucket, source->info) ? S3_OK : S3_NO_KEY;
+        return bucket_confirm(request, bucket);
+    return bucket_holds(bucket, source->info) ? S3_OK : S3_NO_KEY;
 }
 
-enum s3_error source_fetch(struct request *request)
+static enum s3_error fetch(struct request *request)
 {
     struct source *source = &request->source;
     struct areg_call *call = source->call;
@@ -48,7 +52,7 @@ enum s3_error source_fetch(struct request *request)
 enum s3_error source_take(struct request *request, size_t bytes_max, struct slice *data)
 {
     struct source *source = &request->source;
-    const enum s3_error error = source_fetch(request);
+    const enum s3_error error = fetch(request);
     *data = slice_borrow(source->fetched.at, u64_min(source->fetched.bytes, bytes_max));
     if (data->bytes > 0)
         source->fetched = slice_borrow(data->at + data->bytes, source->fetched.bytes - data->bytes);
@@ -58,6 +62,54 @@ enum s3_error source_take(struct request *request, size_t bytes_max, struct slic
 
 void source_close(struct request *request)
 {
-    lookup_close(request, request->source.call);
+    request_close_call(request, request->source.call);
     request->source = (struct source){0};
+}
+
+/* ---------------------------------------------------------------- streams */
+
+/* Each part begins with a new piece. */
+static uint64_t end_of_piece(const struct areg_object_info *info, uint64_t offset)
+{
+    struct range part = {0, info->part_count ? 0 : info->bytes};
+    for (size_t i = 0; part.end <= offset && i < info->part_count; i++)
+        part = (struct range){part.end, part.end + info->parts[i].bytes};
+    return u64_min(offset + PIECE_BYTES - (offset - part.first) % PIECE_BYTES, part.end);
+}
+
+/* With a range that ends there, nothing is read ahead. */
+static enum s3_error spool_piece(struct request *request)
+{
+    struct source *source = &request->source;
+    const uint64_t end = source->left.end;
+    enum s3_error error = S3_OK;
+    source->left.end = u64_min(end, end_of_piece(source->info, source->left.first));
+    for (struct slice data; !error && !(error = source_take(request, SIZE_MAX, &data)) && data.bytes > 0;)
+        error = spool_write(&request->transfer.spool, data) ? S3_OK : transfer_fail(request);
+    source->left.end = end;
+    return error ? error : transfer_release(request, source->call);
+}
+
+enum s3_error source_prepare(struct request *request)
+{
+    if (spool_bytes(&request->transfer.spool) > 0 || request->source.left.first == request->source.left.end)
+        return S3_OK;
+    const bool stays = transfer_stays(request);
+    const enum s3_error error = transfer_reserve(request, stays);
+    return error ? error : stays ? fetch(request) : spool_piece(request);
+}
+
+enum s3_error source_produce(struct request *request, char *to, size_t *bytes)
+{
+    struct spool *spool = &request->transfer.spool;
+    struct slice data = {0};
+    enum s3_error error = source_prepare(request);
+    if (!error && spool_bytes(spool) > 0) {
+        *bytes = u64_min(*bytes, spool_bytes(spool));
+        return spool_read(spool, to, *bytes) ? S3_OK : transfer_fail(request);
+    }
+    error = error ? error : source_take(request, *bytes, &data);
+    if ((*bytes = data.bytes) > 0)
+        memcpy(to, data.at, data.bytes);
+    return error;
 }

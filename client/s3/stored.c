@@ -1,12 +1,17 @@
 #include "client/s3/stored.h"
 
 #include "core/bytes.h"
+#include "core/minmax.h"
 #include "core/text/append.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #define USER_PREFIX "x-amz-meta-"
 #define CHECKSUMS "checksums:"
+#define TAGS "tags: "
+/* After the region. Release 0.2.0 keeps that text when it writes a record, but not the data. */
+#define SETTINGS_MARK '+'
 
 /* No UTF-8 text begins with these bytes, so no label from the shell does. */
 enum { BUCKET_MARK = 0x01B3, OBJECT_MARK = 0x01A3 };
@@ -25,6 +30,14 @@ size_t bucket_encode(const struct bucket *bucket, uint8_t label[AREG_LABEL_BYTES
     return writer.used_bytes;
 }
 
+size_t bucket_encode_metadata(const struct bucket *bucket, char metadata[REGION_BYTES_MAX + 1])
+{
+    if (bucket->setting_mask == 0)
+        return (size_t)snprintf(metadata, REGION_BYTES_MAX + 1, "%s", bucket->region);
+    return (size_t)snprintf(metadata, REGION_BYTES_MAX + 1, "%.60s%c%02x", bucket->region, SETTINGS_MARK,
+                            bucket->setting_mask);
+}
+
 struct slice bucket_name_of(const struct areg_object_info *record)
 {
     const size_t prefix_bytes = strlen(BUCKETS_PREFIX);
@@ -41,9 +54,19 @@ bool bucket_decode(const struct areg_object_info *record, struct bucket *bucket)
     bucket->is_deleting = bytes_get_u8(&reader);
     bucket->created_s = bytes_get_u32(&reader);
     bucket->record_id = record->id;
-    return is_marked && !reader.failed && bucket->id != 0 && text_copy(bucket->name, sizeof bucket->name, name) &&
-           text_copy(bucket->owner, sizeof bucket->owner, slice_borrow(reader.at, reader.left_bytes)) &&
-           text_copy(bucket->region, sizeof bucket->region, region);
+    if (!is_marked || reader.failed || bucket->id == 0 || !text_copy(bucket->name, sizeof bucket->name, name) ||
+        !text_copy(bucket->owner, sizeof bucket->owner, slice_borrow(reader.at, reader.left_bytes)) ||
+        !text_copy(bucket->region, sizeof bucket->region, region))
+        return false;
+    char *mark = strchrnul(bucket->region, SETTINGS_MARK);
+    bucket->setting_mask = *mark ? (uint8_t)strtoul(mark + 1, NULL, 16) : 0;
+    *mark = 0;
+    return true;
+}
+
+void bucket_fini(struct bucket *bucket)
+{
+    slice_unref(&bucket->settings);
 }
 
 size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYTES_MAX])
@@ -55,6 +78,8 @@ size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYT
     bytes_put_u16(&writer, label->part_count);
     bytes_put_u8(&writer, (uint8_t)label->algorithm);
     bytes_put_u8(&writer, label->is_composite);
+    if (label->initiator)
+        bytes_put_u64(&writer, label->initiator);
     return writer.used_bytes;
 }
 
@@ -68,6 +93,7 @@ struct s3_label label_of(const struct areg_object_info *info)
     const uint8_t algorithm = bytes_get_u8(&reader);
     label.algorithm = algorithm < ALGORITHM_MD5 ? algorithm : ALGORITHM_NONE;
     label.is_composite = bytes_get_u8(&reader);
+    label.initiator = reader.left_bytes >= sizeof label.initiator ? bytes_get_u64(&reader) : 0;
     if (is_marked && !reader.failed)
         return label;
     /* With a count of parts, no tool takes the id for an MD5. */
@@ -111,6 +137,59 @@ struct checksum part_checksum(const struct areg_part *part, enum algorithm algor
     struct checksum checksum = {.algorithm = has_it ? algorithm : ALGORITHM_NONE};
     memcpy(checksum.bytes, part->label + MD5_BYTES, algorithm_row(checksum.algorithm)->bytes);
     return checksum;
+}
+
+/* ---------------------------------------------------------------- settings */
+
+static bool next_setting(struct bytes_reader *reader, uint8_t *setting, struct slice *document)
+{
+    *setting = bytes_get_u8(reader);
+    *document = bytes_get_slice(reader, bytes_get_u32(reader));
+    return !reader->failed;
+}
+
+static void put_setting(struct bytes_writer *writer, uint8_t setting, struct slice document)
+{
+    bytes_put_u8(writer, setting);
+    bytes_put_u32(writer, (uint32_t)document.bytes);
+    bytes_put_raw(writer, document.at, document.bytes);
+}
+
+struct slice bucket_setting(const struct bucket *bucket, enum setting setting)
+{
+    struct bytes_reader reader = bytes_reader_on(bucket->settings.at, bucket->settings.bytes);
+    uint8_t found;
+    for (struct slice document; next_setting(&reader, &found, &document);)
+        if (found == setting)
+            return document;
+    return (struct slice){0};
+}
+
+bool bucket_has_lost(const struct bucket *bucket, enum setting setting)
+{
+    return (bucket->setting_mask >> setting & 1) && bucket_setting(bucket, setting).bytes == 0;
+}
+
+/* The settings of later releases stay. */
+bool bucket_set(struct bucket *bucket, enum setting setting, struct slice document)
+{
+    struct buffer *buffer = buffer_create(bucket->settings.bytes + 1 + sizeof(uint32_t) + document.bytes);
+    if (!buffer)
+        return false;
+    struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), buffer_bytes(buffer));
+    struct bytes_reader reader = bytes_reader_on(bucket->settings.at, bucket->settings.bytes);
+    uint8_t found;
+    for (struct slice other; next_setting(&reader, &found, &other);)
+        if (found != setting)
+            put_setting(&writer, found, other);
+    bucket->setting_mask &= (uint8_t) ~(1U << setting);
+    if (document.bytes > 0) {
+        put_setting(&writer, (uint8_t)setting, document);
+        bucket->setting_mask |= (uint8_t)(1U << setting);
+    }
+    slice_unref(&bucket->settings);
+    bucket->settings = slice_of(buffer, 0, writer.used_bytes);
+    return true;
 }
 
 /* ---------------------------------------------------------------- metadata */
@@ -167,6 +246,51 @@ void metadata_from_object(struct metadata *metadata, const struct areg_object_in
     if (bytes == 0 || !text_copy(metadata->text, STORED_BYTES_MAX + 1, slice_borrow(info->metadata, bytes)))
         metadata->text[0] = 0;
     metadata->bytes = strlen(metadata->text);
+}
+
+/* Without the name and the line feed. Its `at` is NULL if there is none. */
+static struct slice find_tags(const char *text, size_t bytes)
+{
+    for (const char *end; bytes > 0 && (end = memchr(text, '\n', bytes));
+         bytes -= (size_t)(end + 1 - text), text = end + 1)
+        if ((size_t)(end - text) >= strlen(TAGS) && memcmp(text, TAGS, strlen(TAGS)) == 0)
+            return slice_borrow(text + strlen(TAGS), (size_t)(end - text) - strlen(TAGS));
+    return (struct slice){0};
+}
+
+struct slice stored_tags(const struct areg_object_info *info)
+{
+    return find_tags(info->metadata, label_of(info).bucket_id ? info->metadata_bytes : 0);
+}
+
+struct slice metadata_tags(const struct metadata *metadata)
+{
+    return find_tags(metadata->text, metadata->bytes);
+}
+
+enum s3_error metadata_set_tags(struct metadata *metadata, struct slice text)
+{
+    const struct slice former = metadata_tags(metadata);
+    if (former.at) {
+        char *line = metadata->text + ((const char *)former.at - metadata->text) - strlen(TAGS);
+        const char *rest = (const char *)former.at + former.bytes + 1;
+        memmove(line, rest, strlen(rest) + 1);
+    }
+    if (text.bytes > 0)
+        text_append(metadata->text, sizeof metadata->text, TAGS "%.*s\n", (int)text.bytes, (const char *)text.at);
+    metadata->bytes = strlen(metadata->text);
+    return metadata->bytes > STORED_BYTES_MAX ? S3_METADATA_TOO_LARGE : S3_OK;
+}
+
+void metadata_copy_checksums(struct metadata *metadata, const struct areg_object_info *info)
+{
+    const size_t offset = headers_bytes(info);
+    size_t bytes = info->metadata_bytes - offset;
+    if (metadata->bytes + bytes > AREG_METADATA_BYTES_MAX)
+        bytes = u64_min(bytes, strlen(CHECKSUMS) + BASE64_TEXT_BYTES(algorithm_row(label_of(info).algorithm)->bytes));
+    if (bytes > 0)
+        memcpy(metadata->text + metadata->bytes, (const char *)info->metadata + offset, bytes);
+    metadata->text[metadata->bytes += bytes] = 0;
 }
 
 bool metadata_next(struct metadata *metadata, size_t *offset, struct field *header)

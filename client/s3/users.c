@@ -41,9 +41,11 @@ static bool matches(const char *patterns, const char *bucket)
 
 enum access user_access(const struct user *user, const char *bucket, const char *owner)
 {
-    if (text_is(user->name, owner))
+    if (owner[0] && text_is(user->name, owner))
         return ACCESS_OWNER;
-    return matches(user->write, bucket) ? ACCESS_WRITE : matches(user->read, bucket) ? ACCESS_READ : ACCESS_NONE;
+    if (matches(user->write, bucket))
+        return ACCESS_WRITE;
+    return matches(user->append, bucket) ? ACCESS_APPEND : matches(user->read, bucket) ? ACCESS_READ : ACCESS_NONE;
 }
 
 /* ---------------------------------------------------------------- the file */
@@ -73,11 +75,15 @@ const char *users_set(struct users *users, const char *name, const char *value)
     if (users->count == 0)
         return "the first setting must be \"user\"";
     struct user *user = &users->at[users->count - 1];
-    if (text_is(name, "read") || text_is(name, "write"))
-        return set_text(text_is(name, "read") ? user->read : user->write, PATTERNS_BYTES_MAX, value, LOWER "*?, ",
+    char *patterns = text_is(name, "read")     ? user->read
+                     : text_is(name, "append") ? user->append
+                     : text_is(name, "write")  ? user->write
+                                               : NULL;
+    if (patterns)
+        return set_text(patterns, PATTERNS_BYTES_MAX, value, LOWER "*?, ",
                         "patterns are names of buckets with * and ?, like \"photos,logs-*\", in up to 1,024 bytes");
     if (text_is(user->name, USER_ANONYMOUS))
-        return "the user \"anonymous\" can only have patterns to read and to write";
+        return "the user \"anonymous\" can only have patterns of buckets";
     if (text_is(name, "access_key"))
         return users_find_key(users, value) ? "two users have this access key"
                                             : set_text(user->access_key, ACCESS_KEY_BYTES_MAX, value, WORD,
@@ -86,7 +92,7 @@ const char *users_set(struct users *users, const char *name, const char *value)
         return set_text(user->secret_key, SECRET_KEY_BYTES_MAX, value,
                         WORD "+/=", "a secret key has up to 128 letters, digits, or characters of \"._-+/=\"");
     if (!text_is(name, "create_buckets"))
-        return "the settings are user, access_key, secret_key, create_buckets, read and write";
+        return "the settings are user, access_key, secret_key, create_buckets, read, append and write";
     user->creates_buckets = text_is(value, "yes");
     return user->creates_buckets || text_is(value, "no") ? NULL : "create_buckets is \"yes\" or \"no\"";
 }
@@ -164,6 +170,7 @@ static void print_user(FILE *to, const struct user *user)
                                      {"secret_key", user->secret_key},
                                      {"create_buckets", user->creates_buckets ? "yes" : ""},
                                      {"read", user->read},
+                                     {"append", user->append},
                                      {"write", user->write}};
     fprintf(to, "user = \"%s\";", user->name);
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)

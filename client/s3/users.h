@@ -17,6 +17,7 @@ struct user {
     char access_key[ACCESS_KEY_BYTES_MAX + 1]; /* empty for USER_ANONYMOUS */
     char secret_key[SECRET_KEY_BYTES_MAX + 1];
     char read[PATTERNS_BYTES_MAX + 1];
+    char append[PATTERNS_BYTES_MAX + 1];
     char write[PATTERNS_BYTES_MAX + 1];
     bool creates_buckets;
 };
@@ -29,7 +30,7 @@ struct users {
 };
 
 /** Each includes the former ones. */
-enum access { ACCESS_NONE, ACCESS_READ, ACCESS_WRITE, ACCESS_OWNER };
+enum access { ACCESS_NONE, ACCESS_READ, ACCESS_APPEND, ACCESS_WRITE, ACCESS_OWNER };
 
 /** `users` is zeroed. Call users_fini() in any case. */
 enum areg_error users_read(struct users *users, const char *path, char why[WHY_TEXT_BYTES]) MUST_USE;

@@ -212,6 +212,7 @@ cluster_more(wheel long ENVIRONMENT AREG_TEST_SLOW=1)
 
 # s3/
 cluster_test(s3_access suite)
+cluster_test(s3_browser suite)
 cluster_test(s3_buckets suite)
 cluster_test(s3_clients suite NO_SANITIZER)
 cluster_more(s3_clients long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
@@ -219,10 +220,14 @@ cluster_test(s3_connections suite NO_SANITIZER)
 cluster_more(s3_connections long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(s3_faults suite NO_SANITIZER)
 cluster_test(s3_lab suite NO_SANITIZER)
+cluster_test(s3_lifecycle suite NO_SANITIZER THREADS)
+cluster_more(s3_lifecycle long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(s3_minio long ALONE BUILD release)
 cluster_test(s3_objects suite)
 cluster_test(s3_planted suite NO_SANITIZER)
 cluster_test(s3_races suite NO_SANITIZER THREADS)
 cluster_more(s3_races long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_test(s3_rights suite)
 
 # security/
 cluster_test(allow_list suite SECURE never)

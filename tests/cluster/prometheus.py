@@ -69,11 +69,12 @@ class Prometheus:
 
 
 @contextlib.contextmanager
-def scrape(directory: pathlib.Path, targets: Iterable[str]) -> Iterator[Prometheus]:
+def scrape(directory: pathlib.Path, targets: Iterable[str], gateways: Iterable[str] = ()) -> Iterator[Prometheus]:
     """A Prometheus with the sample configuration and these targets, once it has seen a healthy cluster."""
     server = Prometheus(f"127.0.0.1:{harness.free_port()}")
     settings, count = re.subn(r'\["10\.0\.0\.1:9600".*\]', json.dumps(list(targets)), SAMPLE.read_text())
     assert count == 1
+    settings = settings.replace("targets: []  # the --metrics of each S3", f"targets: {json.dumps(list(gateways))}  #")
     settings += f'  - {{job_name: self, scrape_interval: 5s, static_configs: [{{targets: ["{server.address}"]}}]}}\n'
     (directory / SAMPLE.name).write_text(settings)
     shutil.copy(RULES, directory)

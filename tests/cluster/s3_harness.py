@@ -112,6 +112,40 @@ def parts_xml(parts):
     return xml("CompleteMultipartUpload", "Part", ({"PartNumber": n, "ETag": etag(data)} for n, data in parts.items()))
 
 
+def tagging(tags):
+    return b"<Tagging>%s</Tagging>" % xml("TagSet", "Tag", ({"Key": key, "Value": tags[key]} for key in tags))
+
+
+def cors(*rules):
+    return xml("CORSConfiguration", "CORSRule", rules)
+
+
+def lifecycle(*rules):
+    """A rule is a prefix or the XML of a filter, a number of days or the XML of an action, and perhaps a status."""
+    def rule(number, selection, action, status="Enabled"):
+        selection = selection if selection.startswith("<") else f"<Prefix>{selection}</Prefix>"
+        action = action if isinstance(action, str) else f"<Expiration><Days>{action}</Days></Expiration>"
+        return f"<Rule><ID>rule{number}</ID><Status>{status}</Status><Filter>{selection}</Filter>{action}</Rule>"
+
+    text = "".join(rule(number, *each) for number, each in enumerate(rules))
+    return f"<LifecycleConfiguration>{text}</LifecycleConfiguration>".encode()
+
+
+def statement(action, resource, **more):
+    """Of a bucket's policy."""
+    own = {"Effect": "Allow", "Principal": "*", "Action": f"s3:{action}", "Resource": f"arn:aws:s3:::{resource}"}
+    return own | more
+
+
+def form(gateway, bucket, fields, data=b"new"):
+    """The request of a form upload."""
+    begin = '--boundary\r\nContent-Disposition: form-data; name="{}"{}\r\n\r\n'.format
+    text = "".join(f"{begin(name, '')}{value}\r\n" for name, value in fields.items())
+    frames = [(text + begin("file", '; filename="a <b>.txt"')).encode(), data, b"\r\n--boundary--\r\n"]
+    headers = {"host": gateway.address, "content-type": "multipart/form-data; boundary=boundary"}
+    return Request("POST", f"/{bucket}", headers, frames)
+
+
 def in_parallel(*calls):
     with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
         return [future.result() for future in [pool.submit(call) for call in calls]]
@@ -250,18 +284,37 @@ class Client:
         frames = list(signer.frames(kind, body, trailer)) if has_chunks else [body]
         return Request(method, f"/{quote(path)}?{query_string(query)}".rstrip("?"), headers, frames)
 
-    def presign(self, version, method, path, body=b"", valid_s=300, age_s=0):
+    def _sign_version_2(self, text):
+        return base64.b64encode(hmac.digest(self.user["secret_key"].encode(), text.encode(), "sha1")).decode()
+
+    def presign(self, version, method, path, body=b"", valid_s=300, age_s=0, query=()):
+        """Only version 4 takes a query."""
         headers = {"host": self.gateway.address}
         if version == 2:
             query = {"AWSAccessKeyId": self.user["access_key"], "Expires": int(time.time()) - age_s + valid_s}
-            text = f"{method}\n\n\n{query['Expires']}\n/{quote(path)}".encode()
-            query["Signature"] = base64.b64encode(hmac.digest(self.user["secret_key"].encode(), text, "sha1")).decode()
+            query["Signature"] = self._sign_version_2(f"{method}\n\n\n{query['Expires']}\n/{quote(path)}")
         else:
             signer = Signer(self.user, age_s)
             query = {"X-Amz-Algorithm": "AWS4-HMAC-SHA256", "X-Amz-Credential": signer.credential,
-                     "X-Amz-Date": signer.date, "X-Amz-Expires": valid_s, "X-Amz-SignedHeaders": "host"}
+                     "X-Amz-Date": signer.date, "X-Amz-Expires": valid_s, "X-Amz-SignedHeaders": "host"} | dict(query)
             query["X-Amz-Signature"] = signer.request(method, path, query, headers, UNSIGNED)
         return Request(method, f"/{quote(path)}?{query_string(query)}", headers, [body])
+
+    def sign_form(self, version, bucket, fields, conditions=None, valid_s=300):
+        """Returns all fields of the form. By default, its policy allows exactly the given ones."""
+        signer = Signer(self.user)
+        own = {"x-amz-algorithm": "AWS4-HMAC-SHA256", "x-amz-credential": signer.credential, "x-amz-date": signer.date}
+        own = own if version == 4 else {}
+        conditions = [{name: value} for name, value in fields.items()] if conditions is None else conditions
+        document = {"expiration": time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(time.time() + valid_s)),
+                    "conditions": [{"bucket": bucket} | own, *conditions]}
+        own["policy"] = policy = base64.b64encode(json.dumps(document).encode()).decode()
+        if version == 4:
+            return fields | own | {"x-amz-signature": hmac.digest(signer.key, policy.encode(), "sha256").hex()}
+        return fields | own | {"AWSAccessKeyId": self.user["access_key"], "signature": self._sign_version_2(policy)}
+
+    def form(self, version, bucket, fields, data=b"new", **options):
+        return form(self.gateway, bucket, self.sign_form(version, bucket, fields, **options), data)
 
     def ask(self, *arguments, **options):
         return self.gateway.send(self.sign(*arguments, **options))
@@ -357,6 +410,7 @@ class Gateway(harness.Workspace):
 
     def __exit__(self, *error):
         self.process.terminate()
+        self.resume()
         exit_code = harness.finish(self.process, SECONDS_MAX).returncode
         assert exit_code == self._exit_code, f"the gateway's exit code is {exit_code}: {self.log()[-6000:]}"
         super().__exit__(*error)
@@ -365,6 +419,12 @@ class Gateway(harness.Workspace):
         self._exit_code = -signal.SIGKILL
         self.process.kill()
         self.process.wait()
+
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
 
     def renew_certificate(self):
         """Replace the files. From now on, clients trust only the new certificate."""

@@ -16,7 +16,7 @@ target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_cl
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
         index record wal report syntax batch_input export watch_page history_lines token txn channel env_line
-        object s3_head s3_chunks s3_xml)
+        object s3_head s3_chunks s3_xml s3_form s3_settings)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     areg_test(fuzz.corpus.${decoder} quick BACKGROUND
@@ -35,7 +35,7 @@ target_link_libraries(replay_index PRIVATE areg_server_store)
 target_link_libraries(replay_record PRIVATE areg_server_store)
 target_link_libraries(replay_wal PRIVATE areg_server_store)
 target_link_libraries(replay_batch_input PRIVATE areg_client_cli_commands)
-foreach(decoder s3_head s3_chunks s3_xml)
+foreach(decoder s3_head s3_chunks s3_xml s3_form s3_settings)
     target_link_libraries(replay_${decoder} PRIVATE areg_client_s3)
     if(AREG_FUZZ)
         target_link_libraries(fuzz_${decoder} PRIVATE areg_client_s3)

@@ -1,6 +1,7 @@
 /*
  * Creates, lists and deletes buckets (docs/internals/s3.md, "Buckets").
  */
+#include "client/s3/access.h"
 #include "client/s3/bucket.h"
 #include "client/s3/operations/operations.h"
 #include "core/os/clock.h"
@@ -22,7 +23,7 @@ struct bucket_page {
 static bool print_bucket(const struct areg_object_info *record, void *arg)
 {
     struct bucket_page *page = arg;
-    struct bucket bucket;
+    struct bucket bucket = {0};
     const bool is_valid = bucket_decode(record, &bucket);
     if (!is_valid)
         text_copy(page->unreadable, sizeof page->unreadable, bucket_name_of(record));
@@ -44,6 +45,8 @@ enum s3_error list_buckets(struct request *request)
     const char *prefix = head_parameter(&request->head, "prefix");
     const char *token = head_parameter(&request->head, "continuation-token");
     struct bucket_page page = {.user = &request->user, .left_count = LISTED_COUNT_MAX};
+    if (!request->user.name[0])
+        return S3_UNSIGNED;
     if (request_parameter(request, "max-buckets", &page.left_count) || page.left_count - 1 >= LISTED_COUNT_MAX)
         return request_fail(request, S3_BAD_ARGUMENT, "max-buckets must be 1 to 10000");
     char names[2][2 * BUCKET_NAME_BYTES_MAX];
@@ -63,7 +66,7 @@ enum s3_error list_buckets(struct request *request)
     xml_print(page.to, "Prefix", prefix);
     fputs("</ListAllMyBucketsResult>", page.to);
     /* With the wrong value keys, the pool would look empty. */
-    if (!error && page.unreadable[0] && bucket_read(request, page.unreadable, &page.last) == S3_GATEWAY_DENIED)
+    if (!error && page.unreadable[0] && bucket_read(request, page.unreadable, &request->bucket) == S3_GATEWAY_DENIED)
         return S3_GATEWAY_DENIED;
     return request_outcome(request, error);
 }
@@ -121,11 +124,14 @@ static enum s3_error take_region(const char *path, const char *text, void *arg)
 /* Some clients create their bucket before each upload, so that succeeds for all who may write to it. */
 static enum s3_error check_existing(struct request *request)
 {
-    struct bucket existing;
-    const enum s3_error error = bucket_open(request, request->head.bucket, ACCESS_WRITE, &existing);
-    if (error != S3_DENIED && error != S3_NO_BUCKET)
+    __attribute__((cleanup(bucket_fini))) struct bucket existing = {0};
+    const enum acl wanted = acl_of_bucket(&request->bucket);
+    const enum s3_error error = bucket_read(request, request->head.bucket, &existing);
+    if (error && error != S3_NO_BUCKET)
         return error;
-    return !request->user.creates_buckets ? S3_DENIED : error == S3_DENIED ? S3_BUCKET_EXISTS : error;
+    if (!error && user_access(&request->user, existing.name, existing.owner) >= ACCESS_APPEND)
+        return wanted == ACL_PRIVATE || wanted == acl_of_bucket(&existing) ? S3_OK : S3_OTHER_ACL;
+    return !request->user.creates_buckets ? S3_DENIED : error ? error : S3_BUCKET_EXISTS;
 }
 
 enum s3_error create_bucket(struct request *request)
@@ -139,7 +145,12 @@ enum s3_error create_bucket(struct request *request)
     memcpy(bucket->name, request->head.bucket, sizeof bucket->name);
     memcpy(bucket->owner, request->user.name, sizeof bucket->owner);
     reply_header(request, "Location", "/%s", bucket->name);
-    enum s3_error error = body.bytes > 0 ? xml_read(body, "CreateBucketConfiguration", take_region, request) : S3_OK;
+    enum acl acl;
+    enum s3_error error = acl_parse(request, head_header(&request->head, "x-amz-acl"), &acl);
+    if (!error && !bucket_set(bucket, SETTING_ACL, acl_document(acl)))
+        error = S3_NO_MEMORY;
+    if (!error && body.bytes > 0)
+        error = xml_read(body, "CreateBucketConfiguration", take_region, request);
     for (uint64_t since_ns = 0; !error; error = request_back_off(request, &since_ns)) {
         if ((error = check_existing(request)) != S3_NO_BUCKET)
             return error;
@@ -157,12 +168,11 @@ enum s3_error create_bucket(struct request *request)
 enum s3_error delete_bucket(struct request *request)
 {
     struct bucket *bucket = &request->bucket;
-    enum s3_error error = S3_OK;
+    /* A mark that stays would make a gateway of 0.2.0 write the record, and drop its settings. */
+    enum s3_error error = bucket->setting_mask ? check_empty(request, S3_NOT_EMPTY) : S3_OK;
     request->reply.status = 204;
     for (uint64_t since_ns = 0; !error;) {
-        const bool was_deleting = bucket->is_deleting;
-        bucket->is_deleting = true;
-        enum areg_error outcome = was_deleting ? AREG_OK : bucket_write(request, bucket, &bucket->record_id);
+        enum areg_error outcome = bucket->is_deleting ? AREG_OK : bucket_mark(request, bucket);
         if (!outcome && (error = check_empty(request, S3_NOT_EMPTY)))
             return error;
         outcome = outcome ? outcome : bucket_erase(request, bucket);

@@ -168,7 +168,7 @@ static enum s3_error find_completed(struct choice *choice, const struct areg_id 
 {
     struct request *request = choice->request;
     const struct source *source = &request->source;
-    const enum s3_error error = source_open(request, request->head.bucket, request->head.key);
+    const enum s3_error error = source_open(request, request->head.bucket, request->head.key, ACTION_NONE);
     if (error || memcmp(&source->info->id, id, sizeof *id) != 0)
         return error ? error : S3_NO_KEY;
     if (memcmp(source->label.md5, choice->label.md5, MD5_BYTES) != 0)

@@ -1,6 +1,7 @@
 /*
  * DeleteObject and DeleteObjects. A delete reads the object, then the bucket's record, and names the object's id.
  */
+#include "client/s3/access.h"
 #include "client/s3/bucket.h"
 #include "client/s3/commit.h"
 #include "client/s3/operations/operations.h"
@@ -45,6 +46,7 @@ struct entry {
     char *version;
     struct areg_id id;
     struct areg_call *call;
+    enum s3_error denial;
     bool is_absent;  /* and has no condition */
     bool is_present; /* and meets its condition */
 };
@@ -82,6 +84,8 @@ static enum s3_error take_element(const char *path, const char *text, void *arg)
 static enum s3_error name_of(const struct deletion *deletion, const struct entry *entry,
                              char name[AREG_NAME_BYTES_MAX + 1])
 {
+    if (entry->denial)
+        return entry->denial;
     if (entry->version && entry->version[0] && !text_is(entry->version, "null"))
         return S3_NOT_IMPLEMENTED;
     return deletion->outage ? deletion->outage : name_join(name, deletion->request->bucket.name, entry->key);
@@ -101,6 +105,7 @@ static void begin_batch(struct deletion *deletion, struct entry *first, const st
     char name[AREG_NAME_BYTES_MAX + 1];
     for (struct entry *entry = first; entry < end; entry++) {
         struct target target;
+        entry->denial = access_check(request, &request->bucket, ACTION_DELETE, entry->key);
         if (name_of(deletion, entry, name) || note_outage(deletion, target_read(request, name, &target)))
             continue;
         entry->id = target.id;

@@ -1,45 +1,52 @@
 /*
- * Fixed answers about features that the gateway lacks. Clients ask for them before a copy, or to show an object.
+ * Fixed answers about features that the gateway lacks. Clients ask for them before a copy, or to show a bucket.
  */
 #include "client/s3/operations/operations.h"
 #include "client/s3/source.h"
 
-enum s3_error get_bucket_versioning(struct request *request)
+#define ENCRYPTION_RULE                                                                                                \
+    "<Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"                                    \
+    "</ApplyServerSideEncryptionByDefault></Rule>"
+#define DOCUMENT(root, content) XML_ROOT(root) content "</" root ">"
+
+static const struct answer {
+    const char *selector;
+    enum s3_error error;
+    const char *document;
+} ANSWERS[] = {
+    {"accelerate", S3_OK, DOCUMENT("AccelerateConfiguration", "")},
+    {"encryption", S3_NO_ENCRYPTION, DOCUMENT("ServerSideEncryptionConfiguration", ENCRYPTION_RULE)},
+    {"logging", S3_OK, DOCUMENT("BucketLoggingStatus", "")},
+    {"notification", S3_OK, DOCUMENT("NotificationConfiguration", "")},
+    {"object-lock", S3_NO_LOCK, NULL},
+    {"ownershipControls", S3_NO_OWNERSHIP, NULL},
+    {"publicAccessBlock", S3_NO_ACCESS_BLOCK, NULL},
+    {"replication", S3_NO_REPLICATION, NULL},
+    {"requestPayment", S3_OK, DOCUMENT("RequestPaymentConfiguration", "<Payer>BucketOwner</Payer>")},
+    {"versioning", S3_OK, DOCUMENT("VersioningConfiguration", "")},
+    {"website", S3_NO_WEBSITE, NULL},
+};
+
+enum s3_error get_fixed(struct request *request)
 {
-    reply_xml(request, XML_ROOT("VersioningConfiguration") "</VersioningConfiguration>");
+    const struct answer *answer = ANSWERS;
+    while (!text_is(answer->selector, request->operation->selector))
+        CHECK(++answer < ANSWERS + sizeof ANSWERS / sizeof *ANSWERS);
+    if (answer->error && !(answer->error == S3_NO_ENCRYPTION && request->gateway->is_encrypted))
+        return answer->error;
+    reply_xml(request, answer->document);
     return S3_OK;
 }
 
-enum s3_error get_bucket_setting(struct request *request)
+/* In S3, too, objects stay encrypted after DeleteBucketEncryption. */
+enum s3_error delete_fixed(struct request *request)
 {
-    const char *setting = request->operation->selector;
-    return text_is(setting, "policy")      ? S3_NO_POLICY
-           : text_is(setting, "cors")      ? S3_NO_CORS
-           : text_is(setting, "lifecycle") ? S3_NO_LIFECYCLE
-                                           : S3_NO_TAGS;
-}
-
-enum s3_error get_bucket_acl(struct request *request)
-{
-    FILE *to = reply_xml(request, XML_ROOT("AccessControlPolicy"));
-    xml_print_user(to, "Owner", request->bucket.owner);
-    fputs("<AccessControlList><Grant>"
-          "<Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"CanonicalUser\">",
-          to);
-    xml_print(to, "ID", request->bucket.owner);
-    xml_print(to, "DisplayName", request->bucket.owner);
-    fputs("</Grantee><Permission>FULL_CONTROL</Permission></Grant></AccessControlList></AccessControlPolicy>", to);
+    request->reply.status = 204;
     return S3_OK;
 }
 
-enum s3_error get_object_acl(struct request *request)
+enum s3_error get_retention(struct request *request)
 {
-    const enum s3_error error = source_open(request, request->head.bucket, request->head.key);
-    return error ? error : get_bucket_acl(request);
-}
-
-enum s3_error get_object_tagging(struct request *request)
-{
-    reply_xml(request, XML_ROOT("Tagging") "<TagSet></TagSet></Tagging>");
-    return source_open(request, request->head.bucket, request->head.key);
+    const enum s3_error error = source_open(request, request->head.bucket, request->head.key, ACTION_GET);
+    return error ? error : S3_NO_RETENTION;
 }

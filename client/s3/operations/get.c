@@ -1,13 +1,18 @@
 /*
  * GetObject, HeadObject and GetObjectAttributes.
  */
+#include "client/s3/access.h"
 #include "client/s3/operations/operations.h"
 #include "client/s3/source.h"
+#include "client/s3/transfer.h"
 #include "core/minmax.h"
 
 #include <inttypes.h>
 
 #define OVERRIDE "response-"
+
+/* An open object keeps so much for each of its parts. The memory of a connection covers the first ones. */
+enum { PART_BYTES = 128, COVERED_PART_COUNT = 256 };
 
 static void add_time(struct request *request)
 {
@@ -26,7 +31,7 @@ static enum s3_error add_metadata(struct request *request)
 {
     const struct head *head = &request->head;
     for (const struct field *field = head->parameters; field < head->parameters + head->parameter_count; field++) {
-        if (!text_begins(field->name, OVERRIDE))
+        if (!text_begins(field->name, OVERRIDE) || !list_has(STORED_HEADERS, ' ', field->name + strlen(OVERRIDE)))
             continue;
         /* Otherwise a stranger's link could make a browser run any public object as a page. */
         if (!request->signature.version || !field_is_printable(*field))
@@ -46,6 +51,10 @@ static enum s3_error add_metadata(struct request *request)
     reply_header(request, "ETag", "%s", request->source.etag);
     reply_header(request, "Accept-Ranges", "bytes");
     add_time(request);
+    const struct slice tags = stored_tags(request->source.info);
+    if (tags.bytes > 0 && !access_check(request, &request->bucket, ACTION_GET_TAGS, head->key))
+        reply_header(request, "x-amz-tagging-count", "%u", tags_count(tags));
+    add_expiry_header(request, request->source.info, tags);
     return S3_OK;
 }
 
@@ -117,12 +126,15 @@ static enum s3_error send_bytes(struct request *request)
     const uint64_t object_bytes = request->source.info->bytes;
     enum s3_error error = S3_OK;
     if (reply->bytes > SMALL_BYTES_MAX) {
-        error = request_reserve(request, (struct reservation){SHARE_STREAM, stream_bytes(object_bytes)});
-        return error ? error : source_fetch(request); /* After the head, an error could only close the connection. */
+        const size_t part_count = request->source.info->part_count;
+        if (part_count > COVERED_PART_COUNT)
+            error = request_reserve(request, (struct reservation){SHARE_BUFFER, part_count * PART_BYTES});
+        request->transfer.object_bytes = object_bytes;
+        return error ? error : source_prepare(request); /* After the head, an error could only close the connection. */
     }
     if (object_bytes > SMALL_BYTES_MAX)
         error = request_reserve(request,
-                                (struct reservation){SHARE_WORK, stream_bytes(u64_min(object_bytes, PIECE_BYTES))});
+                                (struct reservation){SHARE_WORK, transfer_bytes(u64_min(object_bytes, PIECE_BYTES))});
     reply->produce = NULL;
     for (struct slice data; !error && !(error = source_take(request, SIZE_MAX, &data)) && data.bytes > 0;)
         fwrite(data.at, 1, data.bytes, reply->body.file);
@@ -135,7 +147,7 @@ enum s3_error get_object(struct request *request)
     const struct conditions conditions = conditions_of(&request->head, "");
     uint32_t position;
     enum s3_error error = request_part_number(request, &position);
-    error = error ? error : source_open(request, request->head.bucket, request->head.key);
+    error = error ? error : source_open(request, request->head.bucket, request->head.key, ACTION_GET);
     if (error)
         return error;
     const enum verdict verdict = conditions_judge(&conditions, source->etag, source->info->time_ms);
@@ -145,7 +157,7 @@ enum s3_error get_object(struct request *request)
         error = verdict == VERDICT_FAILS ? S3_PRECONDITION : select_bytes(request, position);
     error = error ? error : add_metadata(request);
     request->reply.bytes = source->left.end - source->left.first;
-    request->reply.produce = source_take;
+    request->reply.produce = source_produce;
     return error || verdict != VERDICT_HOLDS || text_is(request->head.method, "HEAD") ? error : send_bytes(request);
 }
 
@@ -197,7 +209,7 @@ enum s3_error get_object_attributes(struct request *request)
     const struct head *head = &request->head;
     const struct source *source = &request->source;
     char text[CHECKSUM_TEXT_BYTES];
-    enum s3_error error = source_open(request, head->bucket, head->key);
+    enum s3_error error = source_open(request, head->bucket, head->key, ACTION_GET);
     if (error)
         return error;
     add_time(request);

@@ -1,6 +1,7 @@
 /*
  * Begins, shows and aborts multipart uploads. The UploadId is the id of an upload in parts.
  */
+#include "client/s3/access.h"
 #include "client/s3/operations/operations.h"
 #include "core/minmax.h"
 
@@ -14,7 +15,7 @@ struct visit {
 static bool visit_own(const struct areg_object_info *upload, void *arg)
 {
     struct visit *visit = arg;
-    if (label_of(upload).bucket_id == visit->request->bucket.id)
+    if (access_has_upload(visit->request, upload))
         visit->error = visit->use ? visit->use(visit->request, upload, visit->arg) : S3_OK;
     return true;
 }
@@ -38,7 +39,9 @@ void upload_print_name(const struct request *request, FILE *to)
 enum s3_error create_upload(struct request *request)
 {
     const char *type = head_header(&request->head, "x-amz-checksum-type");
-    struct s3_label label = {.bucket_id = request->bucket.id, .algorithm = request->digests.algorithm};
+    struct s3_label label = {.bucket_id = request->bucket.id,
+                             .algorithm = request->digests.algorithm,
+                             .initiator = access_initiator(request)};
     const struct algorithm_row *row = algorithm_row(label.algorithm);
     label.is_composite = label.algorithm != ALGORITHM_CRC64NVME && !(text_is(type, "FULL_OBJECT") && row->polynomial);
     if (type && (!label.algorithm || !text_is(type, label_checksum_type(&label))))

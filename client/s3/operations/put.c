@@ -3,6 +3,7 @@
  */
 #include "client/s3/operations/operations.h"
 #include "client/s3/source.h"
+#include "client/s3/transfer.h"
 #include "client/s3/writer.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -13,19 +14,32 @@
 
 enum { S3_KEY_BYTES_MAX = AREG_NAME_BYTES_MAX - BUCKET_NAME_BYTES_MAX - 1 };
 
+enum s3_error describe_object(struct request *request, const struct head *head)
+{
+    const char *key = request->head.key;
+    const char *tagging = head_header(head, "x-amz-tagging");
+    if (strlen(key) > S3_KEY_BYTES_MAX)
+        return S3_KEY_TOO_LONG;
+    if (!utf8_is_valid(key, strlen(key)))
+        return request_fail(request, S3_BAD_URI, "a key must be UTF-8");
+    request->acl = head_header(head, "x-amz-acl");
+    enum s3_error error = metadata_from_head(&request->metadata, head);
+    if (!error && tagging) {
+        struct tags tags = {0};
+        error = tags_parse_header(&tags, tagging);
+        error = error ? error : metadata_set_tags(&request->metadata, slice_of_text(tags.text));
+    }
+    return error ? error : digests_expect_checksum(&request->digests, head);
+}
+
 enum s3_error check_put(struct request *request)
 {
     const struct head *head = &request->head;
     uint32_t number;
-    if (strlen(head->key) > S3_KEY_BYTES_MAX)
-        return S3_KEY_TOO_LONG;
-    if (!utf8_is_valid(head->key, strlen(head->key)))
-        return request_fail(request, S3_BAD_URI, "a key must be UTF-8");
     if (request->operation->body == BODY_DATA && !payload_is_sent(head) && !head_header(head, "content-length"))
         return S3_NO_LENGTH;
-    enum s3_error error = request_part_number(request, &number);
-    error = error ? error : metadata_from_head(&request->metadata, head);
-    return error ? error : digests_expect_checksum(&request->digests, head);
+    const enum s3_error error = request_part_number(request, &number);
+    return error ? error : describe_object(request, head);
 }
 
 enum s3_error put_object(struct request *request)
@@ -33,7 +47,7 @@ enum s3_error put_object(struct request *request)
     const struct checksum *checksum = &request->digests.checksum;
     char etag[ETAG_TEXT_BYTES];
     char text[CHECKSUM_TEXT_BYTES];
-    enum s3_error error = request->is_streamed ? S3_OK : writer_open(request, request->body.bytes);
+    enum s3_error error = request->writer.call ? S3_OK : writer_open(request, request->body.bytes);
     if (!error && request->body.bytes > 0)
         error = writer_add(request, slice_borrow(request->body.at, request->body.bytes));
     error = error ? error : writer_commit(request, etag);
@@ -44,6 +58,8 @@ enum s3_error put_object(struct request *request)
         reply_header(request, algorithm_row(checksum->algorithm)->header, "%s", checksum_print(checksum, text));
     if (checksum->algorithm && !request->operation->selector)
         reply_header(request, "x-amz-checksum-type", "FULL_OBJECT");
+    if (!request->operation->selector)
+        add_expiry_header(request, request->writer.call->object, metadata_tags(&request->metadata));
     return S3_OK;
 }
 
@@ -70,7 +86,7 @@ static enum s3_error open_source(struct request *request)
     if ((conditions.modified_since && !time_parse(conditions.modified_since, &since_s)) ||
         (conditions.unmodified_since && !time_parse(conditions.unmodified_since, &since_s)))
         return request_fail(request, S3_BAD_ARGUMENT, "a date must be like Thu, 01 Jan 2026 00:00:00 GMT");
-    const enum s3_error error = source_open(request, bucket, key);
+    const enum s3_error error = source_open(request, bucket, key, ACTION_GET);
     if (error)
         return error;
     return conditions_judge(&conditions, source->etag, source->info->time_ms) == VERDICT_HOLDS ? S3_OK
@@ -89,19 +105,30 @@ static enum s3_error prepare_part(struct request *request)
     return source->left.end > source->info->bytes ? S3_BAD_RANGE : error;
 }
 
+static bool replaces(const struct request *request, const char *directive)
+{
+    const char *value = head_header(&request->head, directive);
+    return value && strcasecmp(value, "REPLACE") == 0;
+}
+
 static enum s3_error prepare_object(struct request *request)
 {
     const struct areg_object_info *info = request->source.info;
-    const char *directive = head_header(&request->head, "x-amz-metadata-directive");
+    const char *tagging = head_header(&request->head, "x-amz-tagging");
+    const bool replaces_tags = replaces(request, "x-amz-tagging-directive");
+    const bool replaces_metadata = replaces(request, "x-amz-metadata-directive");
+    struct tags tags = {0};
     if (!request->digests.algorithm)
         request->digests.algorithm = request->source.label.algorithm;
-    if (directive && strcasecmp(directive, "REPLACE") == 0)
-        return S3_OK;
-    metadata_from_object(&request->metadata, info);
-    if (slice_equal(slice_borrow(info->name, info->name_bytes), slice_of_text(request->name)) &&
+    if (!replaces_metadata)
+        metadata_from_object(&request->metadata, info);
+    if (!replaces_metadata && !replaces_tags &&
+        slice_equal(slice_borrow(info->name, info->name_bytes), slice_of_text(request->name)) &&
         !head_header(&request->head, "x-amz-checksum-algorithm"))
         return request_fail(request, S3_BAD_REQUEST, "a copy to itself needs x-amz-metadata-directive: REPLACE");
-    return S3_OK;
+    const enum s3_error error = tagging ? tags_parse_header(&tags, tagging) : S3_OK;
+    return error ? error
+                 : metadata_set_tags(&request->metadata, replaces_tags ? slice_of_text(tags.text) : stored_tags(info));
 }
 
 static enum s3_error finish_copy(struct request *request)
@@ -115,7 +142,7 @@ static enum s3_error finish_copy(struct request *request)
     const enum s3_error error = writer_commit(request, etag);
     if (error)
         return error;
-    const struct areg_object_info *info = areg_object_info(request->writer);
+    const struct areg_object_info *info = request->writer.call->object;
     fputs(is_part ? XML_ROOT("CopyPartResult") : XML_ROOT("CopyObjectResult"), to);
     xml_print_time(to, "LastModified", is_part ? info->parts->time_ms : info->time_ms);
     xml_print(to, "ETag", etag);
@@ -142,7 +169,7 @@ static enum s3_error copy_some(struct request *request)
     return S3_OK;
 }
 
-static enum s3_error produce_result(struct request *request, size_t bytes_max, struct slice *data)
+static enum s3_error produce_result(struct request *request, char *to, size_t *bytes)
 {
     struct reply *reply = &request->reply;
     if (reply->sent_bytes == reply->body.bytes && request->source.call && (request->error = copy_some(request))) {
@@ -151,7 +178,8 @@ static enum s3_error produce_result(struct request *request, size_t bytes_max, s
     }
     if (!draft_flush(&reply->body))
         return S3_NO_MEMORY;
-    *data = slice_borrow(reply->body.at + reply->sent_bytes, u64_min(reply->body.bytes - reply->sent_bytes, bytes_max));
+    *bytes = u64_min(reply->body.bytes - reply->sent_bytes, *bytes);
+    memcpy(to, reply->body.at + reply->sent_bytes, *bytes);
     return S3_OK;
 }
 
@@ -167,7 +195,7 @@ enum s3_error copy_object(struct request *request)
         return S3_TOO_LARGE;
     if (source->info->bytes > SMALL_BYTES_MAX)
         error = request_reserve(
-            request, (struct reservation){SHARE_STREAM, stream_bytes(source->info->bytes) + stream_bytes(bytes)});
+            request, (struct reservation){SHARE_STREAM, transfer_bytes(source->info->bytes) + transfer_bytes(bytes)});
     reply_xml(request, "");
     error = error ? error : writer_open(request, bytes);
     error = error ? error : copy_some(request);

@@ -31,6 +31,31 @@ bool list_has(const char *list, char separator, const char *word)
     return false;
 }
 
+bool text_matches(struct slice text, struct slice pattern)
+{
+    size_t at = 0;
+    size_t next = 0;
+    size_t after_star = 0; /* in the pattern; 0: there was none */
+    size_t star_end = 0;   /* in the text: that star stands for the bytes up to here */
+    while (at < text.bytes) {
+        if (next < pattern.bytes && pattern.at[next] == '*') {
+            after_star = ++next;
+            star_end = at;
+        } else if (next < pattern.bytes && (pattern.at[next] == '?' || pattern.at[next] == text.at[at])) {
+            next++;
+            at++;
+        } else if (after_star > 0) {
+            next = after_star;
+            at = ++star_end;
+        } else {
+            return false;
+        }
+    }
+    while (next < pattern.bytes && pattern.at[next] == '*')
+        next++;
+    return next == pattern.bytes;
+}
+
 bool hex_decode(struct slice text, void *to, size_t bytes)
 {
     return text.bytes == 2 * bytes &&
@@ -99,4 +124,14 @@ bool time_parse(const char *text, int64_t *time_s)
         }
     }
     return false;
+}
+
+bool time_parse_iso(const char *text, int64_t *time_s)
+{
+    struct tm parts = {0};
+    const char *rest = text ? strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) : NULL;
+    if (rest && *rest == '.')
+        rest += 1 + strspn(rest + 1, "0123456789");
+    *time_s = timegm(&parts);
+    return text_is(rest, "Z") || text_is(rest, "+00:00");
 }

@@ -43,6 +43,9 @@ bool list_next(const char **list, char separator, struct slice *item);
 /** It ignores case. */
 bool list_has(const char *list, char separator, const char *word);
 
+/** Whether the text fits the pattern, in which * stands for any characters, and ? for one byte. */
+bool text_matches(struct slice text, struct slice pattern);
+
 /* Printing returns `text`. Parsing accepts exactly `bytes` bytes. */
 bool hex_decode(struct slice text, void *to, size_t bytes);
 const char *base64_print(const void *data, size_t bytes, char *text);
@@ -56,5 +59,7 @@ bool uri_decode(char *text);
 const char *time_print(uint64_t time_s, const char *format, char text[TIME_TEXT_BYTES]);
 /** A date of HTTP, or TIME_SIGNED. `text` may be NULL. */
 bool time_parse(const char *text, int64_t *time_s);
+/** Like 2026-01-31T12:00:00Z, perhaps with a fraction of a second, or with +00:00. `text` may be NULL. */
+bool time_parse_iso(const char *text, int64_t *time_s);
 
 #endif

@@ -104,6 +104,12 @@ static bool agree_on(struct digests *digests, enum algorithm algorithm)
     return digests->algorithm == algorithm;
 }
 
+/* The SDK for JavaScript signs a URL with the CRC of an empty body, because it does not have the data. */
+static bool is_placeholder(const struct head *head, const struct field *field)
+{
+    return field >= head->headers + head->sent_count && !field->value[strspn(field->value, "A=")];
+}
+
 enum s3_error digests_expect_checksum(struct digests *digests, const struct head *head)
 {
     for (const struct field *field = head->headers; field < head->headers + head->header_count; field++) {
@@ -116,7 +122,7 @@ enum s3_error digests_expect_checksum(struct digests *digests, const struct head
             return S3_NOT_IMPLEMENTED;
         if (algorithm && !agree_on(digests, algorithm))
             return S3_BAD_ALGORITHM;
-        if (!algorithm || is_name)
+        if (!algorithm || is_name || is_placeholder(head, field))
             continue;
         if (digests->checksum.algorithm || head_header(head, "x-amz-trailer"))
             return S3_BAD_ALGORITHM;

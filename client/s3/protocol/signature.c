@@ -28,8 +28,7 @@ static bool parse_credential(struct signature *signature, struct slice text, int
     return slash && text_copy(signature->access_key, sizeof signature->access_key, slice_borrow(text.at, key_bytes)) &&
            text_copy(signature->scope, sizeof signature->scope, slice_borrow(slash + 1, text.bytes - key_bytes - 1)) &&
            strncmp(scope, signature->time, DAY_BYTES) == 0 && scope[DAY_BYTES] == '/' &&
-           text_is(strchr(scope + DAY_BYTES + 1, '/'), "/s3/aws4_request") && signature->signed_headers.bytes > 0 &&
-           signature->given.bytes > 0;
+           text_is(strchr(scope + DAY_BYTES + 1, '/'), "/s3/aws4_request") && signature->given.bytes > 0;
 }
 
 static struct slice find_item(const char *list, const char *prefix)
@@ -49,7 +48,7 @@ static enum s3_error parse_header(struct signature *signature, const struct head
     signature->given = find_item(text, "Signature=");
     const char *date = head_header(head, "x-amz-date");
     int64_t time_s;
-    if (!time_parse(date ? date : head_header(head, "date"), &time_s) ||
+    if (!time_parse(date ? date : head_header(head, "date"), &time_s) || signature->signed_headers.bytes == 0 ||
         !parse_credential(signature, find_item(text, "Credential="), time_s))
         return S3_BAD_AUTHORIZATION;
     if (!head_header(head, "x-amz-content-sha256"))
@@ -74,10 +73,10 @@ static enum s3_error parse_query_v4(struct signature *signature, const struct he
     signature->signed_headers = slice_of_text(or_empty(head_parameter(head, "X-Amz-SignedHeaders")));
     signature->given = slice_of_text(or_empty(head_parameter(head, "X-Amz-Signature")));
     if (units_parse_count(expiry, &expiry_s) != AREG_OK || expiry_s > EXPIRY_S_MAX ||
-        !time_parse(head_parameter(head, "X-Amz-Date"), &time_s) ||
+        !time_parse(head_parameter(head, "X-Amz-Date"), &time_s) || signature->signed_headers.bytes == 0 ||
         !parse_credential(signature, slice_of_text(or_empty(head_parameter(head, "X-Amz-Credential"))), time_s))
         return S3_BAD_PRESIGNING;
-    return time_s > now_s + SKEW_S_MAX ? S3_SKEWED : now_s > time_s + (int64_t)expiry_s ? S3_EXPIRED : S3_OK;
+    return time_s > now_s + SKEW_S_MAX ? S3_SKEWED : now_s >= time_s + (int64_t)expiry_s ? S3_EXPIRED : S3_OK;
 }
 
 static enum s3_error parse_query_v2(struct signature *signature, const struct head *head, const char *key,
@@ -106,6 +105,31 @@ enum s3_error signature_parse(struct signature *signature, const struct head *he
     if (v2_key)
         return parse_query_v2(signature, head, v2_key, now_s);
     return has_v4_query ? parse_query_v4(signature, head, now_s) : S3_OK;
+}
+
+enum s3_error signature_parse_form(struct signature *signature, const struct form *form)
+{
+    const char *v2_key = form_field(form, "AWSAccessKeyId");
+    const char *credential = form_field(form, "x-amz-credential");
+    const bool has_policy = form_field(form, "policy") != NULL;
+    int64_t time_s;
+    *signature = (struct signature){
+        .given = slice_of_text(or_empty(form_field(form, v2_key ? "signature" : "x-amz-signature")))};
+    if (!v2_key && !credential && !has_policy && signature->given.bytes == 0)
+        return S3_OK;
+    if (!has_policy || !v2_key == !credential || signature->given.bytes == 0)
+        return S3_BAD_AUTHORIZATION;
+    if (v2_key) {
+        signature->version = SIGNATURE_V2;
+        return text_copy(signature->access_key, sizeof signature->access_key, slice_of_text(v2_key)) ? S3_OK
+                                                                                                     : S3_UNKNOWN_KEY;
+    }
+    if (!text_is(form_field(form, "x-amz-algorithm"), V4))
+        return S3_OTHER_SIGNATURE;
+    return time_parse(form_field(form, "x-amz-date"), &time_s) &&
+                   parse_credential(signature, slice_of_text(credential), time_s)
+               ? S3_OK
+               : S3_BAD_AUTHORIZATION;
 }
 
 /* ---------------------------------------------------------------- canonical requests */
@@ -205,8 +229,9 @@ static const char *next_amz_name(const struct head *head, const char *after)
 /* Version 2 covers only some parameters. Clients do not agree on a slash after a bucket's name. */
 static enum s3_error print_v2(FILE *to, const struct head *head, const char *path_end)
 {
-    static const char covered[] = "acl attributes cors delete lifecycle location partNumber policy tagging uploadId "
-                                  "uploads versionId versioning versions";
+    static const char covered[] = "accelerate acl attributes cors delete lifecycle location logging notification "
+                                  "object-lock partNumber policy replication requestPayment tagging uploadId uploads "
+                                  "versionId versioning versions website";
     fprintf(to, "%s\n%s\n%s\n%s\n", head->method, or_empty(head_header(head, "content-md5")),
             or_empty(head_header(head, "content-type")), head_parameter(head, "Expires"));
     for (const char *name = ""; (name = next_amz_name(head, name)); fputc('\n', to)) {
@@ -241,18 +266,23 @@ static void hmac_sha256(struct slice key, struct slice text, uint8_t mac[SHA256_
     crypto_auth_hmacsha256_final(&state, mac);
 }
 
-static enum s3_error compare_v4(struct signature *signature, const char *kind, const char *hashes, struct slice given)
+static enum s3_error compare_text(struct signature *signature, const char *text, struct slice given)
 {
-    char text[512];
     uint8_t claimed[SHA256_BYTES];
-    snprintf(text, sizeof text, V4 "%s\n%s\n%s\n%s", kind, signature->time, signature->scope, hashes);
     hmac_sha256(slice_borrow(signature->key, SHA256_BYTES), slice_of_text(text), signature->last);
     return hex_decode(given, claimed, SHA256_BYTES) && sodium_memcmp(claimed, signature->last, SHA256_BYTES) == 0
                ? S3_OK
                : S3_WRONG_SIGNATURE;
 }
 
-static enum s3_error verify_v4(struct signature *signature, struct slice canonical, const char *secret_key)
+static enum s3_error compare_v4(struct signature *signature, const char *kind, const char *hashes, struct slice given)
+{
+    char text[512];
+    snprintf(text, sizeof text, V4 "%s\n%s\n%s\n%s", kind, signature->time, signature->scope, hashes);
+    return compare_text(signature, text, given);
+}
+
+static void derive_key(struct signature *signature, const char *secret_key)
 {
     char first[sizeof "AWS4" + SECRET_KEY_BYTES_MAX];
     snprintf(first, sizeof first, "AWS4%s", secret_key);
@@ -263,6 +293,11 @@ static enum s3_error verify_v4(struct signature *signature, struct slice canonic
         key = slice_borrow(signature->key, SHA256_BYTES);
         step += bytes;
     }
+}
+
+static enum s3_error verify_v4(struct signature *signature, struct slice canonical, const char *secret_key)
+{
+    derive_key(signature, secret_key);
     uint8_t hash[SHA256_BYTES];
     char text[2 * SHA256_BYTES + 1];
     crypto_hash_sha256(hash, canonical.at, canonical.bytes);
@@ -302,6 +337,15 @@ enum s3_error signature_verify(struct signature *signature, const struct head *h
     const enum s3_error error = verify(signature, head, secret_key, "");
     const bool may_lack_slash = signature->version == SIGNATURE_V2 && head->path[strlen(head->path) - 1] != '/';
     return error && may_lack_slash && !head->key[0] ? verify(signature, head, secret_key, "/") : error;
+}
+
+enum s3_error signature_verify_form(struct signature *signature, const struct form *form, const char *secret_key)
+{
+    const char *policy = form_field(form, "policy");
+    if (signature->version == SIGNATURE_V2)
+        return verify_v2(signature, slice_of_text(policy), secret_key);
+    derive_key(signature, secret_key);
+    return compare_text(signature, policy, signature->given);
 }
 
 enum s3_error signature_verify_next(struct signature *signature, enum signed_part part, const struct checksum *sha256,

@@ -1,11 +1,12 @@
 /*
- * Checks signatures: version 4 in the header, in the query and in chunks; version 2 only in the query.
+ * Checks signatures: version 4 in the header, in the query, in forms and in chunks; version 2 in the query and in
+ * forms.
  */
 #ifndef CLIENT_S3_PROTOCOL_SIGNATURE_H
 #define CLIENT_S3_PROTOCOL_SIGNATURE_H
 
 #include "client/s3/protocol/checksum.h"
-#include "client/s3/protocol/head.h"
+#include "client/s3/protocol/form.h"
 
 enum { ACCESS_KEY_BYTES_MAX = 128, SECRET_KEY_BYTES_MAX = 128, SCOPE_BYTES_MAX = 128 };
 
@@ -25,6 +26,9 @@ enum signed_part { SIGNED_CHUNK, SIGNED_TRAILER };
 /** Find the signature, if there is one, and check its time. */
 enum s3_error signature_parse(struct signature *signature, const struct head *head, int64_t now_s);
 enum s3_error signature_verify(struct signature *signature, const struct head *head, const char *secret_key);
+/** The same for a form, whose signature covers only its policy. That has the time. */
+enum s3_error signature_parse_form(struct signature *signature, const struct form *form);
+enum s3_error signature_verify_form(struct signature *signature, const struct form *form, const char *secret_key);
 /** Check the signature of the next part of the body. */
 enum s3_error signature_verify_next(struct signature *signature, enum signed_part part, const struct checksum *sha256,
                                     const char *given);

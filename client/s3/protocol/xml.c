@@ -97,6 +97,12 @@ enum s3_error xml_read(struct slice document, const char *root, xml_element_fn *
     return reader.error || is_valid ? reader.error : S3_BAD_XML;
 }
 
+const char *xml_below(const char *path, const char *element)
+{
+    const size_t bytes = strlen(element);
+    return strncmp(path, element, bytes) == 0 && path[bytes] == '/' ? path + bytes + 1 : NULL;
+}
+
 /* ---------------------------------------------------------------- printing */
 
 bool xml_can_hold(const char *text)

@@ -16,6 +16,8 @@ enum { XML_TEXT_BYTES_MAX = 2048 };
 typedef enum s3_error xml_element_fn(const char *path, const char *text, void *arg);
 
 enum s3_error xml_read(struct slice document, const char *root, xml_element_fn *each, void *arg);
+/** The rest of a path that begins with this element and a slash; else NULL. */
+const char *xml_below(const char *path, const char *element);
 
 /** False: it has a character that XML 1.0 forbids, even as a reference. */
 bool xml_can_hold(const char *text);

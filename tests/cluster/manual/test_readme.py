@@ -265,6 +265,10 @@ class Readme(unittest.TestCase):
         commands = console((DOCS_DIR / "operate/s3.md").read_text())
         self.run_commands("operate/s3.md", commands, ['aws() { HOME=$PWD /usr/bin/aws "$@"; }'])
 
+    def test_the_page_on_buckets_works(self):
+        commands = console((DOCS_DIR / "use/buckets.md").read_text())
+        self.run_commands("use/buckets.md", commands, ['aws() { HOME=$PWD /usr/bin/aws "$@"; }'])
+
     def test_changes_are_as_their_page_shows(self):
         self.run_page("operate/change.md")
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import harness
 import prometheus
+import s3_harness
 from faults import test_night_watch as night
 
 ALERT_SECONDS_MAX = 60
@@ -97,9 +98,20 @@ class LoadedCluster(unittest.TestCase):
         print(f"{seconds:.0f} s without an alert; pending: {self.server.since(self.began_at, 'pending') or 'none'}")
 
     def test_every_query_of_the_dashboard_returns_data(self) -> None:
-        self.watch(20)  # A rate needs several samples.
+        harness.must(self.cluster.reconfig("pool", "create", "objects", "--objects", "--code", "repl:3", "--shards", 1))
+        users = s3_harness.Users(self.cluster.dir / "users.conf")
+        gateway = self.enterContext(s3_harness.Gateway(self.cluster, users))
+        targets = self.cluster.metrics_addresses().values()
+        server = self.enterContext(prometheus.scrape(gateway.dir, targets, [gateway.metrics_address]))
+
+        def has_rates() -> bool:
+            gateway.client().get("").expect()
+            return all(server.query(query) for query in prometheus.dashboard_queries() if "_seconds_bucket" in query)
+
+        harness.wait_until(has_rates, 120, "there are several samples")
+        self.watch(20)
         for query in prometheus.dashboard_queries():
-            values = [series["value"][1] for series in self.server.query(query)]
+            values = [series["value"][1] for series in server.query(query)]
             self.assertTrue(values and "NaN" not in values, f"{query}: {values}")
 
     def test_a_rolling_restart_and_changes_raise_no_alert(self) -> None:

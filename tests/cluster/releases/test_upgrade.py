@@ -1,6 +1,7 @@
 """Upgrades from release 0.2.0, the neighbour of this one: with a map, transactions, objects and buckets."""
 
 import contextlib
+import json
 import unittest
 
 import harness
@@ -200,6 +201,35 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             must(old.reconfig("host", "add", *cluster.add_hosts("s6")))
             must(old.areg("import", file))
             application.check(self.old)
+
+    def test_an_old_gateway_opens_no_bucket_and_drops_no_setting_unnoticed(self):
+        cluster = self.enterContext(s3_harness.new_cluster(1, "repl:1"))
+        application = Application(self, cluster)
+        new, old = (self.enterContext(application.gateway(bin_dir)) for bin_dir in (harness.BIN_DIR, self.old))
+        policy = json.dumps({"Statement": s3_harness.statement("GetObject", "bucket/*")}).encode()
+        new.client().put("bucket").expect()
+        new.client().put("bucket", policy, {"policy": ""}).expect(204)
+        new.client().put("bucket/tagged", b"data", headers={"x-amz-tagging": "a=b"}).expect()
+        self.assertNotIn("tags", old.client().get("bucket/tagged").expect().headers)
+        old.unsigned("GET", "/bucket/tagged").expect(403)
+        old.client().put("bucket/key", b"data").expect()
+        old.client().delete("bucket").expect(409)
+        old.client().put("bucket")
+        new.unsigned("GET", "/bucket/key").expect()
+
+        # A delete of the bucket that meets a put leaves its mark, which the put then clears.
+        with old.client().hold("PUT", "bucket/late", b"data") as late:
+            with areg.Client(cluster.seeds, pool="objects") as client, client.open(".buckets/bucket") as record:
+                info, settings = record.info, record.read()
+                marked = info.label[:10] + b"\1" + info.label[11:]
+                with client.open(".buckets/bucket", "wb", metadata=info.metadata, label=marked) as file:
+                    file.write(settings)
+            late.finish().expect()
+        self.assertIn(b"0.2.0", new.client().get("bucket", query={"policy": ""}).expect(500).body)
+        self.assertIn("put or delete its policy", new.log())
+        new.unsigned("GET", "/bucket/key").expect(403)
+        new.client().put("bucket", policy, {"policy": ""}).expect(204)
+        self.assertEqual(new.client().get("bucket", query={"policy": ""}).body, policy)
 
     def test_the_old_python_package_works_with_the_new_library_and_hosts(self):
         with harness.Cluster(3, "repl:3", "upgrade-python", sync="none", transactional=True) as cluster:

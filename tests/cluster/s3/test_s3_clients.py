@@ -6,20 +6,31 @@ These are Debian's versions. AREG_TEST_SLOW=1 adds the newest versions from cond
 
 import json
 import pathlib
+import shutil
 import subprocess
 import sys
 import unittest
 
 import harness
 from harness import IS_SLOW, must
-from s3_harness import MIB, REGION, S3Test, chance, etag, in_parallel, new_cluster
+from s3_harness import MIB, REGION, S3Test, Users, chance, etag, in_parallel, new_cluster, statement
 
 # Each client has its own environment, because shared dependencies would hold some of them back.
-PACKAGES = {"aws": ["awscli"], "duckdb": ["python-duckdb", "duckdb-extension-httpfs"]}
+PACKAGES = {"aws": ["awscli"], "mc": ["minio-client", "minio-server"],
+            "duckdb": ["python-duckdb", "duckdb-extension-httpfs"]}
 
 
 def content(folder):
     return {str(path.relative_to(folder)): etag(path.read_bytes()) for path in folder.rglob("*") if path.is_file()}
+
+
+def install(client):
+    """From conda-forge; returns the folder of its programs."""
+    prefix = harness.BIN_DIR.parents[1] / "s3-clients" / client
+    if not (prefix / "bin").exists():
+        command = ["micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge"]
+        must(harness.run(command + PACKAGES.get(client, [client]), seconds_max=900))
+    return prefix / "bin"
 
 
 class ClientTest(S3Test):
@@ -117,6 +128,16 @@ class Debian(ClientTest):
             self.restic("restore", "latest", "--target", "copy")
             self.assert_copied("copy/source")
 
+    def test_restic_needs_only_the_right_to_append_and_a_policy_for_its_locks(self):
+        self.start(users=Users(self.home / "users.conf", {"alice": ["--create-buckets"], "backup": ["--append", "*"]}),
+                   tls=self.has_tls)
+        locks = statement("DeleteObject", f"{self.bucket}/locks/*", Principal={"AWS": "arn:aws:iam:::user/backup"})
+        self.s3.put(self.bucket, json.dumps({"Statement": locks}).encode(), {"policy": ""}).expect(204)
+        self.s3 = self.gateway.client("backup")
+        self.restic("init")
+        self.restic("backup", "source/folder")
+        self.assertEqual(self.gateway.metric('requests_total.*status="403'), 0, self.gateway.log())
+
     def test_s3cmd_syncs_copies_describes_and_removes_a_bucket(self):
         self.s3cmd("sync", "source/", self.url)
         self.s3cmd("sync", self.url, "copy/")
@@ -144,17 +165,22 @@ class Newest(Debian):
     large_bytes = 210 * MIB  # rclone sends parts above 200 MiB.
 
     def bin_dir(self, client):
-        prefix = harness.BIN_DIR.parents[1] / "s3-clients" / client
-        if not (prefix / "bin").exists():
-            command = ["micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge"]
-            must(harness.run(command + PACKAGES.get(client, [client]), seconds_max=900))
-        return prefix / "bin"
+        return install(client)
 
     def test_pyarrow_writes_moves_and_reads_parquet(self):
         self.library("pyarrow")
 
     def test_duckdb_writes_and_queries_a_partitioned_table(self):
         self.library("duckdb")
+
+    def test_the_sdk_for_javascript_presigns_uploads(self):
+        packages = [f"@aws-sdk/{name}" for name in ("client-s3", "s3-request-presigner", "s3-presigned-post")]
+        must(harness.run(["npm", "install", "--ignore-scripts", "--prefix", self.home, *packages], seconds_max=900))
+        script = shutil.copy(pathlib.Path(__file__).with_name("presign.mjs"), self.home)
+        variables = {"NODE_EXTRA_CA_CERTS": self.gateway.certificate} if self.gateway.certificate else {}
+        self.run_client("nodejs", script, self.gateway.endpoint, self.bucket, program="node", **variables)
+        self.assert_holds(b"by a link", f"{self.bucket}/link")
+        self.assert_holds(b"by a form", f"{self.bucket}/in/form")
 
 
 class NewestTls(Newest):

@@ -3,9 +3,11 @@
 import contextlib
 import resource
 import select
+import selectors
 import socket
 import sys
 import time
+import zlib
 
 import harness
 from harness import IS_SLOW
@@ -106,6 +108,86 @@ class LeastMemory(S3Test):
 if IS_SLOW:
     class DefaultMemory(LeastMemory):
         memory_mib = 1024
+
+
+class Downloads(S3Test):
+    count, memory_mib, data = (500, 1024, LARGE + LARGE[::-1]) if IS_SLOW else (60, 256, LARGE)
+    bytes_per_s = 125_000 if IS_SLOW else MIB
+
+    def download_all(self):
+        """Returns the seconds of the slowest. A download that has had to wait does not catch up."""
+        request, seconds = self.s3.sign("GET", self.path), []
+        selector, started = selectors.DefaultSelector(), time.monotonic()
+        for _ in range(self.count):
+            connection = self.enterContext(Connection(self.gateway, request))
+            connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 128 << 10)
+            connection.send(request.head())
+            selector.register(connection.socket, selectors.EVENT_READ, {"head": b"", "bytes": 0, "crc": 0})
+        while len(seconds) < self.count:
+            tick = time.monotonic()
+            for key, _ in selector.select(60):
+                state, received = key.data, key.fileobj.recv(self.bytes_per_s // 10)
+                self.assertTrue(received, "a download is cut")
+                if b"\r\n\r\n" not in state["head"]:
+                    state["head"] += received
+                    self.assertTrue(state["head"].startswith(b"HTTP/1.1 200"), state["head"])
+                    received = state["head"].partition(b"\r\n\r\n")[2]
+                state.update(bytes=state["bytes"] + len(received), crc=zlib.crc32(received, state["crc"]))
+                if state["bytes"] == len(self.data):
+                    self.assertEqual(state["crc"], zlib.crc32(self.data))
+                    seconds.append(time.monotonic() - started)
+                    selector.unregister(key.fileobj)
+            select.select([], [], [], max(0, tick + 0.1 - time.monotonic()))  # the clients' pace
+        return seconds[-1]
+
+    def test_slow_downloads_all_finish_within_the_memory_and_large_puts_succeed_beside_them(self):
+        def put_while_they_run():
+            seconds = []
+            harness.wait_until(lambda: self.gateway.metric("spools"), 60, "a download uses a spool")
+            while not seconds or IS_SLOW and self.gateway.metric("spools") > self.count // 2 or len(seconds) < 3:
+                started = time.monotonic()
+                self.s3.put(self.path + "2", HUGE[: 16 * MIB], kind=UNSIGNED).expect()
+                seconds.append(time.monotonic() - started)
+                self.areg("collect", self.path + "2", "--now")
+            return seconds
+
+        self.start("--memory", f"{self.memory_mib}MiB")
+        self.s3.put(self.path, self.data).expect()
+        slowest_s, put_seconds = in_parallel(self.download_all, put_while_they_run)
+        print(f"slowest download {slowest_s:.1f} s instead of {len(self.data) / self.bytes_per_s:.1f}, "
+              f"slowest of {len(put_seconds)} puts {max(put_seconds):.2f} s, "
+              f"peak {self.gateway.peak_bytes() // MIB} MiB", file=sys.stderr)
+        self.assertLess(self.gateway.peak_bytes(), self.memory_mib * MIB)
+        self.gateway.await_metric("spools", 0)
+
+
+class Spools(S3Test):
+    def transfer_many(self):
+        def work(path):
+            self.s3.put_parts(path, {1: data[: 5 * MIB + 7], 2: data[5 * MIB + 7 :]}).expect()
+            self.assert_holds(data, path)
+            self.assertTrue(self.s3.get(path, headers={"range": f"bytes={MIB + 1}-"}).body == data[MIB + 1 :])
+
+        data = LARGE + LARGE[::-1]
+        in_parallel(*(lambda i=i: work(f"{self.path}{i}") for i in range(6)))
+
+    def test_transfers_that_take_turns_keep_every_byte(self):
+        self.start("--memory", "256MiB")
+        self.transfer_many()
+
+    def test_without_a_temporary_folder_transfers_wait_and_the_log_says_why(self):
+        self.start("--memory", "256MiB", variables={"TMPDIR": "/absent"})
+        self.transfer_many()
+        self.assertIn("set TMPDIR", self.gateway.log())
+
+    def test_strangers_do_not_push_out_a_user(self):
+        self.start("--memory", "256MiB")
+        with self.s3.hold("PUT", self.path, LARGE) as upload:
+            for _ in range(300):
+                self.enterContext(self.gateway.connect())
+            self.gateway.await_metric("connections", 256)
+            self.s3.head(self.bucket).expect()
+            upload.finish().expect()
 
 
 class Stalls(S3Test):

@@ -3,17 +3,25 @@
 import contextlib
 import functools
 import http.client
+import json
 
 import harness
 from harness import must
 from proxy import ProxiedCluster
 from s3_harness import (LARGE, MIB, SMALL, Connection, GatewayTest, Reply, S3Test, checksum, etag, in_parallel,
-                        new_cluster, parts_xml)
+                        lifecycle, new_cluster, parts_xml, statement, tagging)
+
+PAST = "<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration>"
 
 
 def create_pool(cluster):
     must(cluster.reconfig("pool", "create", "objects", "--objects", "--code", "repl:1", "--shards", 1, "--force"))
     return cluster
+
+
+def make_public(client, bucket):
+    client.put(bucket, json.dumps({"Statement": statement("GetObject", f"{bucket}/*")}).encode(), {"policy": ""})
+    client.get(bucket, query={"policy": ""}).expect()
 
 
 class Clusters(S3Test):
@@ -24,7 +32,10 @@ class Clusters(S3Test):
         self.start(cluster=create_pool(cluster))
         empty, upload = self.new_bucket(), self.s3.upload(self.path, {1: SMALL})
         self.s3.put(self.path, LARGE).expect()
+        for bucket in self.bucket, empty:
+            make_public(self.s3, bucket)
         self.s3.put(self.path, LARGE * 2).expect(507)
+        self.gateway.send(self.s3.form(4, self.bucket, {"key": "key"}, LARGE * 2)).expect(507)
         self.areg("collect", "--now")
         keys = []
         for size in MIB, 100_000, 5000:
@@ -34,12 +45,26 @@ class Clusters(S3Test):
         for length in range(1, 420, 7):  # For some names, the room ends between the claim and the write.
             self.s3.copy(self.path, self.path + "x" * length).expect(507)
         self.assert_holds(LARGE)
+        self.s3.delete(self.bucket, query={"policy": ""}).expect(204)
+        self.gateway.unsigned("GET", f"/{self.path}").expect(403)
         for path, query in (empty, {}), (self.path, upload), (self.path, {}):
             self.s3.delete(path, query=query).expect(204)
         self.assertCountEqual(self.s3.delete_keys(self.bucket, *keys).texts("Deleted/Key"), keys)
         self.areg("collect", "--now")
         harness.wait_until(lambda: cluster.status()["s1"]["status"]["store"]["fragment_bytes"] < MIB, 20, "free space")
         self.s3.put(self.path, LARGE).expect()
+
+    def test_lifecycle_rules_empty_a_full_cluster(self):
+        cluster, stack = self.enterContext(harness.Clients("s3-full")), self.enterContext(contextlib.ExitStack())
+        addresses = {"s1": f"tcp://127.0.0.1:{harness.free_port()}"}
+        harness.start_genesis(stack, cluster, addresses, "--quota", "4MiB", "--sync", "none", code="repl:1")
+        self.start(cluster=create_pool(cluster))
+        self.s3.put(self.bucket, lifecycle(("", PAST)), {"lifecycle": ""}).expect()
+        for size in 200_000, 5000:
+            while self.s3.put(f"{self.bucket}/{next(self._numbers)}", LARGE[:size]).status == 200:
+                pass
+        self.new_gateway("--lifecycle-day", "1s")
+        harness.wait_until(lambda: not self.s3.keys(self.bucket), 60, "all objects expire")
 
     def test_an_outage_is_503_and_never_404_and_the_gateway_recovers(self):
         self.start(cluster=self.enterContext(new_cluster()))
@@ -87,10 +112,11 @@ class Clusters(S3Test):
             in_parallel(*(functools.partial(self.assert_holds, SMALL, path, client) for path in paths))
             client.put(self.path, LARGE).expect()
 
-    def test_an_import_restores_owners_etags_metadata_and_parts(self):
+    def test_an_import_restores_owners_settings_etags_metadata_tags_and_parts(self):
         def view(client):
             replies = [client.get(self.bucket), client.get(self.path, headers={"x-amz-checksum-mode": "ENABLED"}),
-                       client.get(self.path + "2", query={"partNumber": 2})]
+                       client.get(self.path + "2", query={"partNumber": 2}),
+                       client.get(self.path, query={"tagging": ""}), client.gateway.unsigned("GET", f"/{self.path}")]
             names = "etag", "last-modified", *headers
             return [(each.status, etag(each.body), *map(each.headers.get, names)) for each in replies]
 
@@ -98,12 +124,14 @@ class Clusters(S3Test):
         headers = {"x-amz-meta-a": "1", "x-amz-checksum-crc32": checksum("crc32", SMALL)}
         self.s3.put(self.path, SMALL, headers=headers).expect()
         self.s3.put_parts(self.path + "2", {1: LARGE, 2: SMALL}).expect()
+        self.s3.put(self.path, tagging({"a": "b"}), {"tagging": ""}).expect()
+        make_public(self.s3, self.bucket)
         self.areg("export", "-o", file := self.cluster.dir / "export")
         self.cluster = self.enterContext(new_cluster(1, "repl:1", shards=3))
         self.areg("import", file)
         restored = self.new_gateway()
         self.assertEqual(view(restored.client()), view(self.s3))
-        restored.client("bob").get(self.path).expect(403)
+        restored.client("bob").put(self.path).expect(403)
 
     def test_a_gateway_can_do_only_what_its_key_allows(self):
         admin = self.enterContext(new_cluster(1, "repl:1", secure=True))
@@ -130,6 +158,12 @@ class Clusters(S3Test):
             self.s3.put(self.path + "2", text.encode(), headers=headers).expect()
             self.s3.post(self.path, parts_xml({1: data}), self.s3.upload(self.path, {1: data}, headers)).expect()
             self.s3.copy(self.path, self.path + "3").expect()
+            for path in self.bucket, self.path:
+                self.s3.put(path, tagging({"a": text}).replace(b"&lt;", b"<![CDATA[<").replace(b"&gt;", b">]]>"),
+                            {"tagging": ""}).expect(204 if path == self.bucket else 200)
+            reply = self.s3.put(self.path + "4", headers={"x-amz-server-side-encryption": "AES256"})
+            self.assertEqual((reply.status, reply.headers["x-amz-server-side-encryption"]),
+                             (200, "AES256") if variables else (501, None))
             self.assert_headers(self.assert_holds(data, self.path + "3"), headers)
             self.assertEqual(self.s3.get(self.bucket).texts("Contents/ETag")[1], etag(text.encode()))
         self.new_gateway().client().get(self.path).expect(403, "AccessDenied")

@@ -322,19 +322,21 @@ class Refusals(OldObjectTest):
     def test_a_subresource_that_is_not_offered_is_501_and_changes_nothing(self):
         empty = self.new_bucket()
         for method in "DELETE", "PUT", "POST":
-            for name in "tagging", "retention", "legal-hold", "restore", "select", "renameObject", "unheard-of":
+            for name in "retention", "legal-hold", "restore", "select", "renameObject", "unheard-of":
                 self.assert_refused(self.s3.sign(method, self.path, query={name: ""}), 501, "NotImplemented")
-            for name in "policy", "cors", "lifecycle", "versioning", "encryption", "object-lock", "unheard-of":
+            for name in "versioning", "object-lock", "logging", "unheard-of":
                 self.s3.ask(method, empty, query={name: ""}).expect(501, "NotImplemented")
         self.s3.put(self.path, query={"acl": ""}, headers={"x-amz-acl": "public-read"}).expect(501)
-        self.s3.post(empty, b"--a--", headers={"content-type": "multipart/form-data; boundary=a"}).expect(501)
+        for name in "encryption", "website", "replication", "publicAccessBlock":
+            self.s3.put(empty, query={name: ""}).expect(501, "NotImplemented")
         self.s3.head(empty).expect()
 
     def test_a_header_that_asks_for_what_is_not_offered_is_501(self):
         for name, value in {
             "server-side-encryption": "AES256", "server-side-encryption-customer-algorithm": "AES256",
-            "object-lock-mode": "COMPLIANCE", "object-lock-legal-hold": "ON", "tagging": "a=b", "acl": "public-read",
-            "grant-read": "id=bob", "website-redirect-location": "/a", "write-offset-bytes": 3,
+            "object-lock-mode": "COMPLIANCE", "object-lock-legal-hold": "ON", "storage-class": "GLACIER",
+            "acl": "public-read", "grant-read": "id=bob", "website-redirect-location": "/a", "write-offset-bytes": 3,
+            "security-token": "token",
         }.items():
             with self.subTest(name):
                 headers = {f"x-amz-{name}": value}
@@ -346,6 +348,29 @@ class Refusals(OldObjectTest):
     def test_headers_that_ask_for_the_default_are_accepted(self):
         self.s3.put(self.path, headers={"x-amz-acl": "private", "x-amz-storage-class": "STANDARD"}).expect()
         self.s3.copy(self.path, self.path + "2", {"x-amz-object-annotation-directive": "EXCLUDE"}).expect()
+
+    def test_what_does_not_change_the_meaning_of_a_request_is_ignored(self):
+        headers = {"x-amz-expected-bucket-owner": "1", "x-amz-request-payer": "requester", "x-amz-security-token": "",
+                   "x-amz-user-agent": "a", "x-amz-storage-class": "REDUCED_REDUNDANCY", "x-minio-source-etag": "a"}
+        self.s3.put(self.path, b"new", {"x-id": "PutObject", "v": 3}, headers).expect()
+        self.assertEqual(self.s3.get(self.path, query={"v": 3, "download": ""}, headers=headers).expect().body, b"new")
+        listing = self.s3.get(self.bucket, query={"list-type": 2, "metadata": "true"}).expect()
+        self.assertEqual(listing.texts("Contents/Key"), ["key"])
+
+    def test_a_setting_that_does_not_exist_is_404_and_can_be_deleted(self):
+        for name in "policy", "cors", "lifecycle", "tagging", "encryption", "website", "replication":
+            self.s3.get(self.bucket, query={name: ""}).expect(404)
+            self.s3.delete(self.bucket, query={name: ""}).expect(204)
+        self.assert_holds(b"old")
+
+    def test_a_presigned_put_may_name_the_checksum_of_an_empty_body(self):
+        def put(value):
+            query = {"x-amz-checksum-crc32": value, "x-amz-sdk-checksum-algorithm": "CRC32", "x-id": "PutObject"}
+            return self.gateway.send(self.s3.presign(4, "PUT", self.path, b"new", query=query))
+
+        put(checksum("crc32", b"other")).expect(400, "BadDigest")
+        put(checksum("crc32", b"")).expect()  # The SDK for JavaScript signs this before it knows the body.
+        self.assert_holds(b"new")
 
     def test_a_request_for_a_part_or_a_version_never_changes_the_object_itself(self):
         for method, query in (("PUT", {"partNumber": 1}), ("PUT", self.s3.upload(self.path)), ("PUT", {"uploads": ""}),

@@ -1,0 +1,37 @@
+/*
+ * Who sends a request, and what it may do: all that the file of users, the bucket's ACL or its policy allows.
+ */
+#ifndef CLIENT_S3_ACCESS_H
+#define CLIENT_S3_ACCESS_H
+
+#include "client/s3/protocol/policy.h"
+#include "client/s3/request.h"
+
+#define ACL_PUBLIC_READ "public-read"
+#define ACL_PUBLIC_WRITE "public-read-write"
+
+/** Each includes the former ones. */
+enum acl { ACL_PRIVATE, ACL_READ, ACL_WRITE };
+
+/** Check the signature in the head, or if there is a form, the one in that; and set the request's user. */
+enum s3_error access_authenticate(struct request *request, const struct form *form);
+
+/** `key` is empty for an action on the bucket, or to ask whether any key is allowed. */
+enum s3_error access_check(const struct request *request, const struct bucket *bucket, enum action action,
+                           const char *key);
+/** The same for the request's operation, bucket and key, and for the ACL that it asks for. Sets `only_appends`. */
+enum s3_error access_authorize(struct request *request);
+/** Whether the request may use this upload. */
+bool access_has_upload(const struct request *request, const struct areg_object_info *upload);
+/** For the label of an upload; never 0. */
+uint64_t access_initiator(const struct request *request);
+
+/** A canned ACL; NULL is private. */
+enum s3_error acl_parse(struct request *request, const char *text, enum acl *acl);
+/** Its document as a setting; static. */
+struct slice acl_document(enum acl acl);
+enum acl acl_of_bucket(const struct bucket *bucket);
+/** What requests without a signature may do with this key, for any reason. */
+enum acl acl_of_object(struct request *request, const char *key);
+
+#endif

@@ -1,0 +1,106 @@
+/*
+ * ACLs. A bucket has one of the canned ones. An object has none, and shows what its bucket allows.
+ */
+#include "client/s3/access.h"
+#include "client/s3/bucket.h"
+#include "client/s3/operations/operations.h"
+#include "client/s3/source.h"
+
+#define EVERYBODY "http://acs.amazonaws.com/groups/global/AllUsers"
+#define GRANTEE(type) "<Grant><Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"" type "\">"
+#define PERMISSION(name) "</Grantee><Permission>" name "</Permission></Grant>"
+
+/* ---------------------------------------------------------------- reading */
+
+static enum s3_error print_acl(struct request *request, enum acl acl)
+{
+    FILE *to = reply_xml(request, XML_ROOT("AccessControlPolicy"));
+    xml_print_user(to, "Owner", request->bucket.owner);
+    fputs("<AccessControlList>", to);
+    if (acl >= ACL_READ)
+        fputs(GRANTEE("Group") "<URI>" EVERYBODY "</URI>" PERMISSION("READ"), to);
+    if (acl >= ACL_WRITE)
+        fputs(GRANTEE("Group") "<URI>" EVERYBODY "</URI>" PERMISSION("WRITE"), to);
+    fputs(GRANTEE("CanonicalUser"), to);
+    xml_print(to, "ID", request->bucket.owner);
+    xml_print(to, "DisplayName", request->bucket.owner);
+    fputs(PERMISSION("FULL_CONTROL") "</AccessControlList></AccessControlPolicy>", to);
+    return S3_OK;
+}
+
+enum s3_error get_bucket_acl(struct request *request)
+{
+    return bucket_has_lost(&request->bucket, SETTING_ACL) ? S3_SETTING_LOST
+                                                          : print_acl(request, acl_of_bucket(&request->bucket));
+}
+
+enum s3_error get_object_acl(struct request *request)
+{
+    const enum s3_error error = source_open(request, request->head.bucket, request->head.key, ACTION_GET_ACL);
+    return error ? error : print_acl(request, acl_of_object(request, request->head.key));
+}
+
+/* ---------------------------------------------------------------- writing */
+
+struct grants {
+    const char *owner;
+    bool is_for_owner; /* the grant that is being read */
+    bool is_for_everybody;
+    bool reads;
+    bool writes;
+    bool lets_read; /* all grants so far */
+    bool lets_write;
+};
+
+static enum s3_error take_element(const char *path, const char *text, void *arg)
+{
+    struct grants *grants = arg;
+    const char *name = xml_below(path, "AccessControlList/Grant");
+    grants->is_for_owner |= text_is(name, "Grantee/ID") && text_is(text, grants->owner);
+    grants->is_for_everybody |= text_is(name, "Grantee/URI") && text_is(text, EVERYBODY);
+    grants->reads |= text_is(name, "Permission") && text_is(text, "READ");
+    grants->writes |= text_is(name, "Permission") && text_is(text, "WRITE");
+    if (!text_is(path, "AccessControlList/Grant"))
+        return S3_OK;
+    if (grants->is_for_everybody ? !grants->reads && !grants->writes : !grants->is_for_owner)
+        return S3_NOT_IMPLEMENTED;
+    *grants =
+        (struct grants){grants->owner, .lets_read = grants->lets_read || (grants->is_for_everybody && grants->reads),
+                        .lets_write = grants->lets_write || (grants->is_for_everybody && grants->writes)};
+    return S3_OK;
+}
+
+/* A document counts if it equals a canned ACL. */
+static enum s3_error take_acl(struct request *request, enum acl *acl)
+{
+    const char *canned = head_header(&request->head, "x-amz-acl");
+    struct grants grants = {.owner = request->bucket.owner};
+    if (canned && canned[0])
+        return request->body.bytes > 0 ? request_fail(request, S3_BAD_REQUEST, "give x-amz-acl or a body")
+                                       : acl_parse(request, canned, acl);
+    const enum s3_error error =
+        xml_read(slice_borrow(request->body.at, request->body.bytes), "AccessControlPolicy", take_element, &grants);
+    *acl = grants.lets_write ? ACL_WRITE : grants.lets_read ? ACL_READ : ACL_PRIVATE;
+    if (error == S3_NOT_IMPLEMENTED || (grants.lets_write && !grants.lets_read))
+        return request_fail(request, S3_NOT_IMPLEMENTED, "grants that no canned ACL has; use a bucket policy");
+    return error;
+}
+
+enum s3_error put_bucket_acl(struct request *request)
+{
+    enum acl acl = ACL_PRIVATE;
+    const enum s3_error error = take_acl(request, &acl);
+    return error ? error : bucket_change(request, SETTING_ACL, acl_document(acl));
+}
+
+/* It succeeds if there is nothing to do. An application that hides a file must learn that it stays public. */
+enum s3_error put_object_acl(struct request *request)
+{
+    enum acl acl = ACL_PRIVATE;
+    enum s3_error error = take_acl(request, &acl);
+    error = error ? error : source_open(request, request->head.bucket, request->head.key, ACTION_NONE);
+    const enum acl present = acl_of_object(request, request->head.key);
+    if (error || acl == present || (acl == ACL_READ && present == ACL_WRITE))
+        return error;
+    return request_fail(request, S3_NOT_IMPLEMENTED, "ACLs of single objects; change the bucket's policy or ACL");
+}

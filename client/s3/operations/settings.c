@@ -1,0 +1,92 @@
+/*
+ * Gets, puts and deletes the settings of a bucket that are documents. Each is checked, and stored as it was sent.
+ */
+#include "client/s3/bucket.h"
+#include "client/s3/operations/operations.h"
+#include "client/s3/protocol/cors.h"
+
+enum s3_error get_setting(struct request *request)
+{
+    static const enum s3_error absences[] = {[SETTING_POLICY] = S3_NO_POLICY,
+                                             [SETTING_CORS] = S3_NO_CORS,
+                                             [SETTING_LIFECYCLE] = S3_NO_LIFECYCLE,
+                                             [SETTING_TAGS] = S3_NO_TAGS};
+    const enum setting setting = request->operation->setting;
+    const struct slice document = bucket_setting(&request->bucket, setting);
+    if (document.bytes == 0)
+        return bucket_has_lost(&request->bucket, setting) ? S3_SETTING_LOST : absences[setting];
+    reply_header(request, "Content-Type", "application/%s", setting == SETTING_POLICY ? "json" : "xml");
+    if (setting == SETTING_LIFECYCLE) /* Terraform waits until it reads this default back. */
+        reply_header(request, "x-amz-transition-default-minimum-object-size", "all_storage_classes_128K");
+    fwrite(document.at, 1, document.bytes, request->reply.body.file);
+    return S3_OK;
+}
+
+static enum s3_error check_document(struct request *request, struct slice document)
+{
+    char text[POLICY_WHY_BYTES];
+    const char *why = text;
+    enum s3_error error;
+    if (request->operation->setting == SETTING_POLICY)
+        error = policy_check(document, request->bucket.name, text);
+    else if (request->operation->setting == SETTING_CORS)
+        error = cors_judge(document, &(struct cors_request){"", "", ""}, &(struct cors_grant){0}, &why);
+    else if (request->operation->setting == SETTING_LIFECYCLE)
+        error = lifecycle_read(document, NULL, NULL, &why);
+    else
+        return tags_parse_xml(&(struct tags){0}, document, BUCKET_TAG_COUNT_MAX);
+    return error && why ? request_fail(request, error, "%s", why) : error;
+}
+
+enum s3_error put_setting(struct request *request)
+{
+    const enum setting setting = request->operation->setting;
+    const struct slice document = slice_borrow(request->body.at ? request->body.at : "", request->body.bytes);
+    const enum s3_error error =
+        document.bytes > SETTING_BYTES_MAX ? S3_SETTING_TOO_LARGE : check_document(request, document);
+    if (setting == SETTING_POLICY || setting == SETTING_TAGS)
+        request->reply.status = 204;
+    return error ? error : bucket_change(request, setting, document);
+}
+
+enum s3_error delete_setting(struct request *request)
+{
+    request->reply.status = 204;
+    return bucket_change(request, request->operation->setting, (struct slice){0});
+}
+
+/* ---------------------------------------------------------------- x-amz-expiration */
+
+struct earliest {
+    struct lifecycle_subject object;
+    struct slice tags;
+    int64_t time_s;
+    char id[RULE_ID_BYTES_MAX + 1];
+};
+
+static void note_rule(const struct lifecycle_rule *rule, void *arg)
+{
+    struct earliest *earliest = arg;
+    const int64_t time_s = lifecycle_expiry_s(rule, earliest->object, DAY_S);
+    if (time_s >= earliest->time_s || !tags_include(earliest->tags, slice_of_text(rule->tags.text)))
+        return;
+    earliest->time_s = time_s;
+    memcpy(earliest->id, rule->id, sizeof earliest->id);
+}
+
+void add_expiry_header(struct request *request, const struct areg_object_info *info, struct slice tags)
+{
+    const struct slice rules = bucket_setting(&request->bucket, SETTING_LIFECYCLE);
+    struct earliest earliest = {{slice_of_text(request->head.key), info->bytes, info->time_ms}, tags, .time_s = NEVER};
+    __attribute__((cleanup(draft_close))) struct draft id = {0};
+    char time[TIME_TEXT_BYTES];
+    const char *why;
+    if (rules.bytes == 0 || lifecycle_read(rules, note_rule, &earliest, &why) || earliest.time_s == NEVER ||
+        !draft_open(&id))
+        return;
+    uri_print(id.file, slice_of_text(earliest.id), "");
+    fputc(0, id.file);
+    if (draft_flush(&id))
+        reply_header(request, "x-amz-expiration", "expiry-date=\"%s\", rule-id=\"%s\"",
+                     time_print((uint64_t)earliest.time_s, TIME_HTTP, time), id.at);
+}

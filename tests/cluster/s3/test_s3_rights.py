@@ -1,0 +1,212 @@
+"""What a bucket's ACL and policy allow, and what a user can do that may only append."""
+
+import json
+
+import harness
+from s3_harness import (LARGE, SMALL, UNSIGNED, GatewayTest, S3Test, Users, form, in_parallel, lifecycle, parts_xml,
+                        statement, tagging)
+
+ACL, POLICY = {"acl": ""}, {"policy": ""}
+DENIED = 403, "AccessDenied"
+
+
+class RightsTest(GatewayTest):
+    def setUp(self):
+        super().setUp()
+        self.public, self.secret = f"{self.bucket}/public/a", f"{self.bucket}/secret"
+        for path in self.public, self.secret:
+            self.s3.put(path, b"old").expect()
+
+    def set_policy(self, *statements):
+        return self.s3.put(self.bucket, json.dumps({"Statement": statements}).encode(), POLICY)
+
+    def stranger_can(self):
+        requests = {"get": ("GET", self.public), "get all": ("GET", self.secret), "list": ("GET", self.bucket),
+                    "put": ("PUT", f"{self.public}2"), "delete": ("DELETE", f"{self.public}2"),
+                    "see policy": ("GET", f"{self.bucket}?policy"), "manage": ("DELETE", f"{self.bucket}?cors")}
+        return {name for name, (method, path) in requests.items()
+                if self.gateway.unsigned(method, f"/{path}").status != 403}
+
+
+class Acls(RightsTest):
+    def test_a_canned_acl_opens_and_closes_the_bucket_at_every_gateway_at_once(self):
+        self.gateway = self.new_gateway()
+        reads = {"get", "get all", "list"}
+        for acl, rights in ("public-read", reads), ("public-read-write", reads | {"put", "delete"}), ("private", set()):
+            self.s3.put(self.bucket, query=ACL, headers={"x-amz-acl": acl}).expect()
+            self.assertEqual(self.stranger_can(), rights)
+
+    def test_the_document_of_an_acl_can_be_put_to_another_bucket(self):
+        self.s3.put(other := f"{self.bucket}-other", headers={"x-amz-acl": "public-read"}).expect()
+        self.s3.put(self.bucket, document := self.s3.get(other, query=ACL).expect().body, ACL).expect()
+        self.assertIn("get all", self.stranger_can())
+        self.s3.put(self.bucket, document.replace(b"AllUsers", b"AuthenticatedUsers"), ACL).expect(501)
+
+    def test_public_read_is_accepted_only_for_a_key_that_is_public_anyway(self):
+        public = {"x-amz-acl": "public-read"}
+        self.s3.put(self.public, b"new", headers=public).expect(501)
+        self.set_policy(statement("GetObject", f"{self.bucket}/public/*")).expect(204)
+        self.s3.put(self.public, b"new", headers=public).expect()
+        self.s3.put(self.public, query=ACL, headers=public).expect()
+        self.s3.put(self.public, query=ACL, headers={"x-amz-acl": "private"}).expect(501)  # It would stay public.
+        self.s3.put(self.secret, b"new", headers=public).expect(501)
+        self.assert_holds(b"old", self.secret)
+
+    def test_a_new_bucket_has_no_setting_of_a_deleted_one(self):
+        self.set_policy(statement("*", f"{self.bucket}/*")).expect(204)
+        self.s3.delete_keys(self.bucket, "public/a", "secret").expect()
+        self.s3.delete(self.bucket).expect(204)
+        self.gateway.client("bob").put(self.bucket).expect()
+        self.assertEqual(self.stranger_can(), set())
+
+
+class Policies(RightsTest):
+    def test_a_policy_allows_exactly_its_actions_on_its_prefix(self):
+        prefix = f"{self.bucket}/public/*"
+        for statements, rights in (
+            ([statement("GetObject", prefix)], {"get"}),
+            ([statement("PutObject", prefix)], {"put"}),
+            ([statement("GetObject", self.bucket), statement("ListBucket", prefix)], set()),
+            ([statement("GetObject", prefix), statement("ListBucket", self.bucket)], {"get", "list"}),
+            ([statement("*", f"{self.bucket}*")], {"get", "get all", "list", "put", "delete"}),
+        ):
+            self.set_policy(*statements).expect(204)
+            self.assertEqual(self.stranger_can(), rights, statements)
+        self.s3.delete(self.bucket, query=POLICY).expect(204)
+        self.assertEqual(self.stranger_can(), set())
+        self.s3.get(self.bucket, query=POLICY).expect(404, "NoSuchBucketPolicy")
+
+    def test_a_policy_that_only_gets_shows_no_key(self):
+        self.set_policy(statement("GetObject", f"{self.bucket}/public/*")).expect(204)
+        for query in "", "?list-type=2", "?versions", "?uploads", "?prefix=public/", "/secret?tagging", "/absent":
+            self.gateway.unsigned("GET", f"/{self.bucket}{query}").expect(*DENIED)
+        self.gateway.unsigned("GET", f"/{self.public}2").expect(404, "NoSuchKey")
+
+    def test_a_condition_limits_listings_to_a_prefix(self):
+        condition = {"StringEquals": {"s3:prefix": ["public/"]}}
+        self.set_policy(statement("ListBucket", self.bucket, Condition=condition)).expect(204)
+        self.assertEqual(self.gateway.unsigned("GET", f"/{self.bucket}?prefix=public/").texts("Contents/Key"),
+                         ["public/a"])
+        for query in "", "?prefix=", "?prefix=s", "?prefix=public":
+            self.gateway.unsigned("GET", f"/{self.bucket}{query}").expect(*DENIED)
+
+    def test_a_policy_for_one_user_covers_copies_and_deletes_key_by_key(self):
+        bob, principal = self.gateway.client("bob"), {"AWS": "arn:aws:iam:::user/bob"}
+        self.set_policy(statement("*", f"{self.bucket}/public/*", Principal=principal)).expect(204)
+        self.assertEqual(self.stranger_can(), set())
+        bob.copy(self.secret, f"{self.public}2").expect(*DENIED)
+        bob.copy(self.public, self.secret).expect(*DENIED)
+        reply = bob.delete_keys(self.bucket, "secret", "public/a").expect()
+        self.assertEqual((reply.texts("Error/Key"), self.s3.keys(self.bucket)), (["secret"], ["secret"]))
+
+    def test_a_policy_that_would_not_be_enforced_is_refused_and_the_old_one_stays(self):
+        self.set_policy(good := statement("GetObject", f"{self.bucket}/public/*")).expect(204)
+        wide = statement("GetObject", f"{self.bucket}/*")
+        for change in ({"Effect": "Deny"}, {"NotResource": "*"}, {"NotPrincipal": "*"}, {"Principal": None},
+                       {"Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}}, {"Action": "s3:PutBucketPolicy"},
+                       {"Condition": {"StringLike": {"aws:Referer": "a"}}}, {"Resource": "arn:aws:s3:::other/*"},
+                       {"Resource": f"arn:aws:s3:::{self.bucket}/${{aws:username}}/*"}, {"Principal": {"AWS": "1"}}):
+            self.set_policy(wide, wide | change).expect(400, "MalformedPolicy")
+        for document in b"", b"{", b"[" * 10_000, b'{"Statement": [], "Statement": []}':
+            self.s3.put(self.bucket, document, POLICY).expect(400, "MalformedPolicy")
+        self.set_policy(*[wide] * 200).expect(400, "MaxMessageLengthExceeded")
+        self.assertEqual(json.loads(self.s3.get(self.bucket, query=POLICY).body), {"Statement": [good]})
+
+    def test_only_the_owner_changes_a_setting(self):
+        self.set_policy(statement("*", f"{self.bucket}*")).expect(204)
+        for user in "writer", "bob":
+            for name in "policy", "cors", "lifecycle", "tagging", "acl":
+                self.gateway.client(user).put(self.bucket, b"{}", {name: ""}).expect(*DENIED)
+            self.gateway.client(user).delete(self.bucket, query=POLICY).expect(*DENIED)
+
+    def test_settings_that_are_put_at_the_same_time_all_stay(self):
+        documents = {"policy": json.dumps({"Statement": statement("GetObject", self.public)}).encode(),
+                     "lifecycle": lifecycle(("never/", 1)), "tagging": tagging({"a": "b"})}
+        clients = {name: self.new_gateway().client() for name in documents}
+        for _ in range(5):
+            in_parallel(*(lambda name=name: clients[name].put(self.bucket, documents[name], {name: ""})
+                          for name in documents))
+            self.assertEqual({name: self.s3.get(self.bucket, query={name: ""}).body for name in documents}, documents)
+            in_parallel(*(lambda name=name: clients[name].delete(self.bucket, query={name: ""}) for name in documents))
+
+    def test_no_upload_and_no_link_chooses_a_header_of_a_public_object(self):
+        self.set_policy(statement("*", f"{self.bucket}/*")).expect(204)
+        chosen = {"set-cookie": "a=b", "location": "/a", "access-control-allow-origin": "*", "refresh": "0"}
+        self.s3.put(self.public, headers=chosen).expect()
+        self.gateway.send(form(self.gateway, self.bucket, {"key": "form"} | chosen)).expect(204)
+        for name in "content-type", "x-amz-meta-a", "x-amz-meta-a: b\r\nset-cookie":
+            fields = {"key": "form", name: "a\r\nset-cookie: a=b"}
+            self.gateway.send(form(self.gateway, self.bucket, fields)).expect(400)
+        lines = "".join(f"{name}: {value}\n" for name, value in chosen.items())
+        self.areg("put", f"{self.bucket}/shell", "--metadata", lines)
+        for path in self.public, f"{self.bucket}/form", f"{self.bucket}/shell":
+            reply = self.gateway.unsigned("GET", f"/{path}?response-set-cookie=a").expect()
+            self.assert_headers(reply, dict.fromkeys(chosen))
+        self.gateway.unsigned("GET", f"/{self.public}?response-content-type=text/html").expect(400)
+
+
+class Appenders(S3Test):
+    def setUp(self):
+        rights = {"alice": ["--create-buckets"], "backup": ["--append", "bucket-*"]}
+        self.start(users=Users(self.enterContext(harness.Workspace("s3-append")).dir / "users.conf", rights))
+        self.backup = self.gateway.client("backup")
+
+    def test_it_creates_lists_and_reads(self):
+        self.backup.put(self.path, LARGE).expect()
+        self.backup.copy(self.path, self.path + "2").expect()
+        upload = self.backup.upload(self.path + "3", {1: SMALL})
+        for _ in range(2):  # A client repeats a complete whose reply is lost.
+            self.backup.post(self.path + "3", parts_xml({1: SMALL}), upload).expect()
+        self.backup.delete(self.path, query=self.backup.upload(self.path)).expect(204)
+        self.assertEqual(self.backup.keys(self.bucket), ["key", "key2", "key3"])
+        self.assert_holds(LARGE, self.path + "2", self.backup)
+
+    def test_it_tries_every_operation_and_destroys_nothing(self):
+        def state():
+            listing = self.s3.get(self.bucket).body, self.s3.get(self.path, query=upload).body
+            settings = [self.s3.get(self.bucket, query={name: ""}).status for name in documents]
+            return listing, settings, self.s3.get(self.path, query={"tagging": ""}).body, self.s3.get(self.path).body
+
+        documents = {"policy": json.dumps({"Statement": statement("*", f"{self.bucket}/*")}).encode(),
+                     "lifecycle": lifecycle(("", 1)), "tagging": tagging({"a": "b"}), "cors": b"", "acl": b""}
+        backup, source = self.backup, f"{self.bucket}/source"
+        etag = backup.put(self.path, b"old", headers={"x-amz-tagging": "keep=yes"}).expect().headers["etag"]
+        backup.put(source, b"new").expect()
+        upload = self.s3.upload(self.path, {1: SMALL})
+        before = state()
+        replies = [backup.put(self.path, data, kind=UNSIGNED) for data in (b"", b"new", LARGE)]
+        replies += [
+            backup.put(self.path, b"new", headers={"if-match": etag}),
+            self.gateway.send(backup.presign(4, "PUT", self.path, b"new")),
+            self.gateway.send(backup.form(4, self.bucket, {"key": "key"})),
+            backup.copy(source, self.path),
+            backup.copy(self.path, self.path, {"x-amz-metadata-directive": "REPLACE"}),
+            backup.put_parts(self.path, {1: b"new"}),
+            backup.delete(self.path),
+            backup.delete_keys(self.bucket, "key"),
+            backup.put(self.path, tagging({}), {"tagging": ""}),
+            backup.delete(self.path, query={"tagging": ""}),
+            backup.put(self.path, query=ACL, headers={"x-amz-acl": "private"}),
+            backup.get(self.bucket, query={"uploads": ""}),
+            backup.delete(self.bucket),
+            *(backup.put(self.bucket, document, {name: ""}) for name, document in documents.items()),
+            backup.put(self.bucket, query=ACL, headers={"x-amz-acl": "public-read-write"}),
+        ]
+        for reply in replies:
+            reply.expect(*DENIED)
+        for reply in (backup.put(self.path, b"new", upload | {"partNumber": 1}), backup.delete(self.path, query=upload),
+                      backup.copy(source, self.path, query=upload | {"partNumber": 1}),
+                      backup.post(self.path, parts_xml({1: SMALL}), upload)):
+            reply.expect(404, "NoSuchUpload")
+        backup.put(self.bucket, headers={"x-amz-acl": "public-read-write"}).expect(409)
+        self.assertEqual(state(), before)
+
+    def test_its_slow_put_does_not_replace_a_key_that_was_created_meanwhile(self):
+        with self.backup.hold("PUT", self.path, LARGE) as slow:
+            self.s3.put(self.path, b"first").expect()
+            slow.finish().expect(*DENIED)
+        self.assert_holds(b"first")
+
+
+if __name__ == "__main__":
+    harness.main()
