@@ -370,6 +370,15 @@ static enum exit_code carry_out(struct edit *edit, bool *is_again)
     return code;
 }
 
+/* A command may die after its write, before it has told a host. Then `status` asks for that command again. */
+static bool is_known_to_hosts(const struct edit *edit)
+{
+    for (unsigned i = 0; i < edit->view.host_count; i++)
+        if (edit->view.hosts[i].hello.map_serial >= edit->base->serial)
+            return true;
+    return false;
+}
+
 static enum exit_code attempt(struct edit *edit, bool *is_again)
 {
     const struct admin *admin = edit->admin;
@@ -378,7 +387,7 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         return code;
     CHECK(edit->base != NULL);
     const bool has_effect = map_edit_has_effect(&edit->made);
-    if (!has_effect && edit->needs_effect)
+    if (!has_effect && edit->needs_effect && (edit->is_plan || is_known_to_hosts(edit)))
         return admin_fail_with(
             admin, EXIT_CODE_REFUSED,
             "nothing changes: the map already has this change; to wait for it, run: areg-reconfig resume");
