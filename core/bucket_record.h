@@ -11,7 +11,12 @@
 
 enum {
     BUCKET_NAME_BYTES_MAX = 63,
-    BUCKET_IDENTITY_BYTES = 10, /* the label of a record begins with a mark and the bucket's id */
+    /* The label of a record, and that of an object in the bucket, begin with a mark and the bucket's id. No UTF-8 text
+     * begins with such a mark, so no label from the shell does. */
+    BUCKET_MARK = 0x01B3,
+    BUCKET_OBJECT_MARK = 0x01A3,
+    BUCKET_MARK_BYTES = 2,
+    BUCKET_IDENTITY_BYTES = BUCKET_MARK_BYTES + 8,
 };
 
 /** By the rules of S3: a name of the DNS that is no IP address. */

@@ -13,8 +13,6 @@
 /* After the region. Release 0.2.0 keeps that text when it writes a record, but not the data. */
 #define SETTINGS_MARK '+'
 
-/* No UTF-8 text begins with these bytes, so no label from the shell does. */
-enum { BUCKET_MARK = 0x01B3, OBJECT_MARK = 0x01A3 };
 enum { USER_BYTES_MAX = 2 << 10, STORED_BYTES_MAX = 7 << 10 };
 
 /* ---------------------------------------------------------------- labels */
@@ -72,7 +70,7 @@ void bucket_fini(struct bucket *bucket)
 size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYTES_MAX])
 {
     struct bytes_writer writer = bytes_writer_on(encoded, AREG_LABEL_BYTES_MAX);
-    bytes_put_u16(&writer, OBJECT_MARK);
+    bytes_put_u16(&writer, BUCKET_OBJECT_MARK);
     bytes_put_u64(&writer, label->bucket_id);
     bytes_put_raw(&writer, label->md5, MD5_BYTES);
     bytes_put_u16(&writer, label->part_count);
@@ -86,7 +84,7 @@ size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYT
 struct s3_label label_of(const struct areg_object_info *info)
 {
     struct bytes_reader reader = bytes_reader_on(info->label, info->label_bytes);
-    const bool is_marked = bytes_get_u16(&reader) == OBJECT_MARK;
+    const bool is_marked = bytes_get_u16(&reader) == BUCKET_OBJECT_MARK;
     struct s3_label label = {.bucket_id = bytes_get_u64(&reader)};
     bytes_get_raw(&reader, label.md5, MD5_BYTES);
     label.part_count = bytes_get_u16(&reader);

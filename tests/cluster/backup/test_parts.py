@@ -152,7 +152,10 @@ class Buckets(unittest.TestCase):
             s3.put("photos").expect()
             s3.put("photos/new", b"new").expect()
             self.assertEqual(programs.areg("import", file, "--bucket", "photos").returncode, CONFLICT)
-            self.assertEqual(s3.keys("photos"), ["new"])
+            for words in ["--prefix", "photos/"], ["--key", "photos-2/small", "--to", "photos/other"]:
+                self.assertEqual(programs.areg("import", file, *words).returncode, CONFLICT)
+            must(programs.areg("import", file, "--key", "photos-2/small", "--to", "photos-2/former"))
+            self.assertEqual((s3.keys("photos"), s3.get("photos-2/former").body), (["new"], b"small"))
             must(cluster.areg("export", "--since", file, "-o", later := cluster.dir / "later.areg"))
             must(programs.areg("import", file, later, "--bucket", "photos", "--to", "anew"))
             self.assertEqual(s3.keys("anew"), ["new"])
