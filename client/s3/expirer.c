@@ -199,7 +199,7 @@ static void apply_rules(struct pass *pass, const char *name)
         warn(pass, name, "this release cannot read its rules");
     if (pass->expired_count + pass->aborted_count > 0)
         log_write(&pass->gateway->log, LOG_INFO,
-                  "lifecycle rules of %s: deleted %" PRIu64 " objects, aborted %" PRIu64 " uploads", name,
+                  "lifecycle rules of %s: objects deleted: %" PRIu64 ", uploads aborted: %" PRIu64, name,
                   pass->expired_count, pass->aborted_count);
 }
 

@@ -42,6 +42,7 @@ struct source {
     struct areg_call *call;
     const struct areg_object_info *info;
     struct s3_label label;
+    struct slice shown_tags; /* empty unless the request may read them */
     char etag[ETAG_TEXT_BYTES];
     struct range left;
     struct slice fetched; /* the first bytes of `left` */

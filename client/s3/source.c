@@ -26,6 +26,9 @@ enum s3_error source_open(struct request *request, const char *bucket_name, cons
     source->label = label_of(source->info);
     source->left = (struct range){0, source->info->bytes};
     label_etag(&source->label, source->etag);
+    const struct slice tags = stored_tags(source->info);
+    if (tags.bytes > 0 && !access_check(request, bucket, ACTION_GET_TAGS, key))
+        source->shown_tags = tags;
     /* Both reads ran at once. Only the bucket's id shows that they belong together. */
     if (source->label.bucket_id == 0)
         return bucket_confirm(request, bucket);

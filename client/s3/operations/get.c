@@ -1,7 +1,6 @@
 /*
  * GetObject, HeadObject and GetObjectAttributes.
  */
-#include "client/s3/access.h"
 #include "client/s3/operations/operations.h"
 #include "client/s3/source.h"
 #include "client/s3/transfer.h"
@@ -51,10 +50,9 @@ static enum s3_error add_metadata(struct request *request)
     reply_header(request, "ETag", "%s", request->source.etag);
     reply_header(request, "Accept-Ranges", "bytes");
     add_time(request);
-    const struct slice tags = stored_tags(request->source.info);
-    if (tags.bytes > 0 && !access_check(request, &request->bucket, ACTION_GET_TAGS, head->key))
-        reply_header(request, "x-amz-tagging-count", "%u", tags_count(tags));
-    add_expiry_header(request, request->source.info, tags);
+    if (request->source.shown_tags.bytes > 0)
+        reply_header(request, "x-amz-tagging-count", "%u", tags_count(request->source.shown_tags));
+    add_expiry_header(request, request->source.info, stored_tags(request->source.info));
     return S3_OK;
 }
 

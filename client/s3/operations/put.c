@@ -128,7 +128,8 @@ static enum s3_error prepare_object(struct request *request)
         return request_fail(request, S3_BAD_REQUEST, "a copy to itself needs x-amz-metadata-directive: REPLACE");
     const enum s3_error error = tagging ? tags_parse_header(&tags, tagging) : S3_OK;
     return error ? error
-                 : metadata_set_tags(&request->metadata, replaces_tags ? slice_of_text(tags.text) : stored_tags(info));
+                 : metadata_set_tags(&request->metadata,
+                                     replaces_tags ? slice_of_text(tags.text) : request->source.shown_tags);
 }
 
 static enum s3_error finish_copy(struct request *request)

@@ -30,7 +30,7 @@
     ROW(BAD_ALGORITHM, 400, "InvalidRequest", "Give one checksum, in the algorithm of the request and its upload.") \
     ROW(BAD_AUTHORIZATION, 400, "AuthorizationHeaderMalformed", "The signature or its date is malformed.") \
     ROW(BAD_PRESIGNING, 400, "AuthorizationQueryParametersError", "The URL is malformed, or lasts over 7 days.") \
-    ROW(BAD_TAG, 400, "InvalidTag", "A tag is not valid, or there are too many; nothing was changed.") \
+    ROW(BAD_TAG, 400, "InvalidTag", "Up to 10 distinct tags (bucket: 50), of 128 and 256 characters.") \
     ROW(BAD_POLICY, 400, "MalformedPolicy", "The gateway would not enforce this policy; nothing was changed.") \
     ROW(SETTING_TOO_LARGE, 400, "MaxMessageLengthExceeded", "A setting of a bucket can have at most 20 KiB.") \
     ROW(BAD_FORM, 400, "MalformedPOSTRequest", "The form must be multipart/form-data, with its field \"file\" last.") \

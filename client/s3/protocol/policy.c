@@ -30,6 +30,9 @@ static const char *const ACTION_NAMES[ACTION_COUNT] = {
 struct judge {
     const struct attempt *attempt;
     char *why; /* "" as long as the policy is valid */
+    /* Of the present statement. */
+    bool has_bucket_action;
+    bool has_object_resource;
 };
 
 /** Whether one text of a statement fits the attempt. */
@@ -82,7 +85,7 @@ static bool is_user(struct judge *judge, const char *text)
     const char *user = text_begins(text, "arn:aws:iam::") ? strstr(text, ":user/") : NULL;
     if (text_is(text, "*"))
         return true;
-    if (!user || strpbrk(text, "*?"))
+    if (!user || !user[strlen(":user/")] || strpbrk(text, "*?")) /* Strangers have the empty name. */
         return refuse(judge, "a principal is * or arn:aws:iam:::user/NAME", text);
     return text_is(judge->attempt->user, user + strlen(":user/"));
 }
@@ -106,6 +109,7 @@ static bool is_action(struct judge *judge, const char *text)
     for (enum action action = ACTION_LOCATE; action < ACTION_COUNT; action++) {
         const bool matches = text_matches(slice_of_text(ACTION_NAMES[action]), slice_of_text(pattern));
         is_known |= matches;
+        judge->has_bucket_action |= matches && action < ACTION_GET;
         is_attempted |= matches && action == judge->attempt->action;
     }
     return is_known ? is_attempted : refuse(judge, "a policy can allow only actions on objects, and listings", text);
@@ -118,6 +122,7 @@ static bool is_resource(struct judge *judge, const char *text)
     if (!text_begins(text, RESOURCE) && !text_is(text, "*"))
         return refuse(judge, "a resource is like " RESOURCE "BUCKET/PREFIX*", text);
     const char *pattern = text_is(text, "*") ? text : text + strlen(RESOURCE);
+    judge->has_object_resource |= strpbrk(pattern, "/*") != NULL;
     /* Only a new policy is refused for this. An import may have given its bucket another name. */
     if (!text_matches(slice_of_text(attempt->bucket), slice_borrow(pattern, strcspn(pattern, "/"))))
         return attempt->action == ACTION_NONE && refuse(judge, "a resource must be in this bucket", text);
@@ -163,9 +168,12 @@ static bool statement_allows(struct judge *judge, json_t *statement)
         return false;
     if (!text_is(json_string_value(json_object_get(statement, "Effect")), "Allow"))
         return refuse(judge, "the Effect must be Allow", "");
+    judge->has_bucket_action = judge->has_object_resource = false;
     bool allows = has_principal(judge, json_object_get(statement, "Principal"));
     allows &= any_fits(judge, json_object_get(statement, "Action"), is_action);
     allows &= any_fits(judge, json_object_get(statement, "Resource"), is_resource);
+    if (!judge->has_bucket_action && !judge->has_object_resource)
+        return refuse(judge, "an action on objects needs a resource like " RESOURCE "BUCKET/*", "");
     return meets_condition(judge, json_object_get(statement, "Condition")) && allows;
 }
 
@@ -187,12 +195,12 @@ static bool judge_document(struct judge *judge, struct slice document)
 
 enum s3_error policy_check(struct slice document, const char *bucket, char why[POLICY_WHY_BYTES])
 {
-    judge_document(&(struct judge){&(struct attempt){.bucket = bucket}, why}, document);
+    judge_document(&(struct judge){&(struct attempt){.bucket = bucket}, .why = why}, document);
     return why[0] ? S3_BAD_POLICY : S3_OK;
 }
 
 bool policy_allows(struct slice document, const struct attempt *attempt)
 {
     char why[POLICY_WHY_BYTES];
-    return document.bytes > 0 && judge_document(&(struct judge){attempt, why}, document);
+    return document.bytes > 0 && judge_document(&(struct judge){attempt, .why = why}, document);
 }

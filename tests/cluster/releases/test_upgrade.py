@@ -213,18 +213,12 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
         self.assertNotIn("tags", old.client().get("bucket/tagged").expect().headers)
         old.unsigned("GET", "/bucket/tagged").expect(403)
         old.client().put("bucket/key", b"data").expect()
-        old.client().delete("bucket").expect(409)
-        old.client().put("bucket")
+        old.client().put("bucket").expect()
+        new.client().delete("bucket").expect(409)
+        old.client().put("bucket/key", b"again").expect()
         new.unsigned("GET", "/bucket/key").expect()
 
-        # A delete of the bucket that meets a put leaves its mark, which the put then clears.
-        with old.client().hold("PUT", "bucket/late", b"data") as late:
-            with areg.Client(cluster.seeds, pool="objects") as client, client.open(".buckets/bucket") as record:
-                info, settings = record.info, record.read()
-                marked = info.label[:10] + b"\1" + info.label[11:]
-                with client.open(".buckets/bucket", "wb", metadata=info.metadata, label=marked) as file:
-                    file.write(settings)
-            late.finish().expect()
+        old.client().delete("bucket").expect(409)  # It has written the record to mark it.
         self.assertIn(b"0.2.0", new.client().get("bucket", query={"policy": ""}).expect(500).body)
         self.assertIn("put or delete its policy", new.log())
         new.unsigned("GET", "/bucket/key").expect(403)

@@ -1,10 +1,11 @@
 """What a bucket's ACL and policy allow, and what a user can do that may only append."""
 
 import json
+import time
 
 import harness
-from s3_harness import (LARGE, SMALL, UNSIGNED, GatewayTest, S3Test, Users, form, in_parallel, lifecycle, parts_xml,
-                        statement, tagging)
+from s3_harness import (LARGE, SMALL, UNSIGNED, GatewayTest, S3Test, Users, checksum, form, in_parallel, lifecycle,
+                        parts_xml, statement, tagging, xml)
 
 ACL, POLICY = {"acl": ""}, {"policy": ""}
 DENIED = 403, "AccessDenied"
@@ -66,7 +67,7 @@ class Policies(RightsTest):
         for statements, rights in (
             ([statement("GetObject", prefix)], {"get"}),
             ([statement("PutObject", prefix)], {"put"}),
-            ([statement("GetObject", self.bucket), statement("ListBucket", prefix)], set()),
+            ([statement("ListBucket", prefix)], set()),
             ([statement("GetObject", prefix), statement("ListBucket", self.bucket)], {"get", "list"}),
             ([statement("*", f"{self.bucket}*")], {"get", "get all", "list", "put", "delete"}),
         ):
@@ -105,12 +106,34 @@ class Policies(RightsTest):
         for change in ({"Effect": "Deny"}, {"NotResource": "*"}, {"NotPrincipal": "*"}, {"Principal": None},
                        {"Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}}, {"Action": "s3:PutBucketPolicy"},
                        {"Condition": {"StringLike": {"aws:Referer": "a"}}}, {"Resource": "arn:aws:s3:::other/*"},
-                       {"Resource": f"arn:aws:s3:::{self.bucket}/${{aws:username}}/*"}, {"Principal": {"AWS": "1"}}):
+                       {"Resource": f"arn:aws:s3:::{self.bucket}/${{aws:username}}/*"}, {"Principal": {"AWS": "1"}},
+                       {"Principal": {"AWS": "arn:aws:iam:::user/"}}, {"Resource": f"arn:aws:s3:::{self.bucket}"}):
             self.set_policy(wide, wide | change).expect(400, "MalformedPolicy")
         for document in b"", b"{", b"[" * 10_000, b'{"Statement": [], "Statement": []}':
             self.s3.put(self.bucket, document, POLICY).expect(400, "MalformedPolicy")
         self.set_policy(*[wide] * 200).expect(400, "MaxMessageLengthExceeded")
         self.assertEqual(json.loads(self.s3.get(self.bucket, query=POLICY).body), {"Statement": [good]})
+
+    def test_a_copy_reveals_no_tag_that_its_user_may_not_read(self):
+        bob, copy = self.gateway.client("bob"), self.new_bucket(owner="bob") + "/copy"
+        self.s3.put(self.public, headers={"x-amz-tagging": "a=b"}).expect()
+        for action, keys in ("GetObject", []), ("GetObject*", ["a"]):
+            self.set_policy(statement(action, self.public)).expect(204)
+            bob.copy(self.public, copy).expect()
+            self.assertEqual(bob.get(copy, query={"tagging": ""}).texts("TagSet/Tag/Key"), keys)
+
+    def test_a_right_that_is_taken_back_ends_for_requests_that_have_begun(self):
+        self.set_policy(statement("*", f"{self.bucket}/*")).expect(204)
+        bob, deletion = self.gateway.client("bob"), xml("Delete", "Object", [{"Key": "secret"}])
+        requests = [bob.hold("PUT", self.secret, LARGE), bob.hold("PUT", self.path, b"new"),
+                    bob.hold("POST", self.bucket, deletion, {"delete": ""}, {"content-md5": checksum("md5", deletion)})]
+        begun = time.monotonic()
+        self.s3.delete(self.bucket, query=POLICY).expect(204)
+        harness.wait_until(lambda: time.monotonic() > begun + 0.1, 1, "they count as slow")
+        for request in requests:
+            self.enterContext(request).finish().expect(*DENIED)
+        self.assertEqual(self.s3.keys(self.bucket), ["public/a", "secret"])
+        self.assert_holds(b"old", self.secret)
 
     def test_only_the_owner_changes_a_setting(self):
         self.set_policy(statement("*", f"{self.bucket}*")).expect(204)
