@@ -75,12 +75,11 @@ const char *users_set(struct users *users, const char *name, const char *value)
     if (users->count == 0)
         return "the first setting must be \"user\"";
     struct user *user = &users->at[users->count - 1];
-    char *patterns = text_is(name, "read")     ? user->read
-                     : text_is(name, "append") ? user->append
-                     : text_is(name, "write")  ? user->write
-                                               : NULL;
-    if (patterns)
-        return set_text(patterns, PATTERNS_BYTES_MAX, value, LOWER "*?, ",
+    if (text_is(name, "read") || text_is(name, "append") || text_is(name, "write"))
+        return set_text(text_is(name, "read")     ? user->read
+                        : text_is(name, "append") ? user->append
+                                                  : user->write,
+                        PATTERNS_BYTES_MAX, value, LOWER "*?, ",
                         "patterns are names of buckets with * and ?, like \"photos,logs-*\", in up to 1,024 bytes");
     if (text_is(user->name, USER_ANONYMOUS))
         return "the user \"anonymous\" can only have patterns of buckets";

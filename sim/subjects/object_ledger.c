@@ -117,6 +117,20 @@ uint32_t ledger_metadata_of(const struct object_ledger *ledger, uint32_t commit)
     return ledger->changes[commit].update ? ledger->changes[commit].update : commit;
 }
 
+bool ledger_had_metadata(const struct object_ledger *ledger, uint32_t commit, const struct areg_object_info *info,
+                         uint64_t since_at)
+{
+    uint32_t index = UINT32_MAX;
+    if (info->metadata_bytes == sizeof index)
+        memcpy(&index, info->metadata, sizeof index);
+    if (index >= ledger->change_count)
+        return false;
+    const struct object_change *change = &ledger->changes[index];
+    const bool is_update =
+        change->kind == AREG_CALL_OBJECT_UPDATE && change->effect_at && object_id_equal(change->base, info->id);
+    return (index == commit || is_update) && (!change->updated_at || change->updated_at > since_at);
+}
+
 static void update_object(struct sim *sim, const struct object_register *name, uint32_t index)
 {
     struct object_ledger *ledger = sim->objects;

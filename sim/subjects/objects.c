@@ -506,27 +506,13 @@ static bool is_of_commit(const struct object_ledger *ledger, const struct work *
     return true;
 }
 
-/* Whether the commit had this metadata during the call. */
-static bool has_had(const struct object_ledger *ledger, const struct work *work, const struct areg_object_info *info)
-{
-    uint32_t index = UINT32_MAX;
-    if (info->metadata_bytes == sizeof index)
-        memcpy(&index, info->metadata, sizeof index);
-    if (index >= ledger->change_count)
-        return false;
-    const struct object_change *change = &ledger->changes[index];
-    const bool is_update =
-        change->kind == AREG_CALL_OBJECT_UPDATE && change->effect_at && object_id_equal(change->base, info->id);
-    return (index == work->commit || is_update) && (!change->updated_at || change->updated_at > work->begin_at);
-}
-
 static void read_more(struct sim *sim, struct sim_call *call)
 {
     const struct areg_call *result = &call->machine.result;
     struct work *work = work_of(call);
     if (!work->commit) {
         work->commit = ledger_check_info(sim, "O2", result->object, work->begin_at);
-        if (!has_had(sim->objects, work, result->object))
+        if (!ledger_had_metadata(sim->objects, work->commit, result->object, work->begin_at))
             broken(sim, "O2", "%s is opened with the metadata of another commit, or with an outdated one", work->name);
     } else if (work->is_released) {
         CHECK(!result->error && result->data_bytes == 0);

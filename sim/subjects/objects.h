@@ -121,6 +121,9 @@ void objects_blur(struct sim *sim, const struct sim_call *call, struct client_do
 
 /** The change whose metadata this commit has now. */
 uint32_t ledger_metadata_of(const struct object_ledger *ledger, uint32_t commit);
+/** Whether the commit has had the metadata of `info` at any time since then. */
+bool ledger_had_metadata(const struct object_ledger *ledger, uint32_t commit, const struct areg_object_info *info,
+                         uint64_t since_at);
 /** NULL is allowed. */
 void ledger_fini(struct object_ledger *ledger);
 /** The driver's three hooks do nothing in other pools. A process sends this request. */

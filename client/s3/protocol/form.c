@@ -107,8 +107,11 @@ static bool scan(struct form *form, struct slice *input, struct slice *data)
         form->matched_bytes = 0;
         return false;
     }
-    form->matched_bytes = (form->matched_bytes + cut(input, bytes).bytes) % delimiter.bytes;
-    return form->matched_bytes == 0;
+    form->matched_bytes += cut(input, bytes).bytes;
+    if (form->matched_bytes < delimiter.bytes)
+        return false;
+    form->matched_bytes = 0;
+    return true;
 }
 
 static enum s3_error keep(struct form *form, struct slice text)
