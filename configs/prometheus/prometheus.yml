@@ -19,6 +19,7 @@ scrape_configs:
         targets: ["10.0.0.1:9600", "10.0.0.2:9600", "10.0.0.3:9600", "10.0.0.4:9600", "10.0.0.5:9600"]
 
   - job_name: areg-s3  # The rules need this name, too.
+    scrape_interval: 5s
     static_configs:
       - labels:
           cluster: first

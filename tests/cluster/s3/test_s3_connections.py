@@ -7,6 +7,7 @@ import selectors
 import socket
 import sys
 import time
+import types
 import zlib
 
 import harness
@@ -14,6 +15,7 @@ from harness import IS_SLOW
 from s3_harness import LARGE, MIB, SMALL, UNSIGNED, Connection, S3Test, in_parallel
 
 QUIET_MS = 1000 if IS_SLOW else 200  # If the gateway accepts no byte for this time, it has taken all that it will.
+TICK_S = 0.1
 HUGE = LARGE * 8  # more than the pieces that one request holds
 
 
@@ -115,36 +117,42 @@ class Downloads(S3Test):
     bytes_per_s = 125_000 if IS_SLOW else MIB
 
     def download_all(self):
-        """Returns the seconds of the slowest. A download that has had to wait does not catch up."""
-        request, seconds = self.s3.sign("GET", self.path), []
-        selector, started = selectors.DefaultSelector(), time.monotonic()
-        for _ in range(self.count):
+        """Returns the longest wait for a first byte, and the longest sum of later waits, both in seconds."""
+        request, selector = self.s3.sign("GET", self.path), selectors.DefaultSelector()
+        downloads = [types.SimpleNamespace(head=b"", bytes=0, crc=0, waits=[0, 0]) for _ in range(self.count)]
+        for download in downloads:
             connection = self.enterContext(Connection(self.gateway, request))
             connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 128 << 10)
             connection.send(request.head())
-            selector.register(connection.socket, selectors.EVENT_READ, {"head": b"", "bytes": 0, "crc": 0})
-        while len(seconds) < self.count:
-            tick = time.monotonic()
-            for key, _ in selector.select(60):
-                state, received = key.data, key.fileobj.recv(self.bytes_per_s // 10)
-                self.assertTrue(received, "a download is cut")
-                if b"\r\n\r\n" not in state["head"]:
-                    state["head"] += received
-                    self.assertTrue(state["head"].startswith(b"HTTP/1.1 200"), state["head"])
-                    received = state["head"].partition(b"\r\n\r\n")[2]
-                state.update(bytes=state["bytes"] + len(received), crc=zlib.crc32(received, state["crc"]))
-                if state["bytes"] == len(self.data):
-                    self.assertEqual(state["crc"], zlib.crc32(self.data))
-                    seconds.append(time.monotonic() - started)
+            selector.register(connection.socket, selectors.EVENT_READ, download)
+        while running := list(selector.get_map().values()):
+            tick, ready = time.monotonic(), {key.fd for key, _ in selector.select(0)}
+            for key in running:
+                if key.fd not in ready:
+                    key.data.waits[bool(key.data.head)] += TICK_S
+                    self.assertLess(sum(key.data.waits), 60, "a download has stalled")
+                elif self.take(key.data, key.fileobj.recv(int(self.bytes_per_s * TICK_S))):
                     selector.unregister(key.fileobj)
-            select.select([], [], [], max(0, tick + 0.1 - time.monotonic()))  # the clients' pace
-        return seconds[-1]
+            select.select([], [], [], max(0, tick + TICK_S - time.monotonic()))  # the clients' pace
+        return [max(waits) for waits in zip(*(download.waits for download in downloads))]
+
+    def take(self, download, received):
+        """Returns whether the download is complete."""
+        self.assertTrue(received, "a download is cut")
+        if b"\r\n\r\n" not in download.head:
+            download.head += received
+            self.assertTrue(download.head.startswith(b"HTTP/1.1 200"), download.head)
+            received = download.head.partition(b"\r\n\r\n")[2]
+        download.bytes, download.crc = download.bytes + len(received), zlib.crc32(received, download.crc)
+        if download.bytes == len(self.data):
+            self.assertEqual(download.crc, zlib.crc32(self.data))
+        return download.bytes == len(self.data)
 
     def test_slow_downloads_all_finish_within_the_memory_and_large_puts_succeed_beside_them(self):
         def put_while_they_run():
             seconds = []
             harness.wait_until(lambda: self.gateway.metric("spools"), 60, "a download uses a spool")
-            while not seconds or IS_SLOW and self.gateway.metric("spools") > self.count // 2 or len(seconds) < 3:
+            while len(seconds) < 3 or IS_SLOW and self.gateway.metric("spools") > self.count // 2:
                 started = time.monotonic()
                 self.s3.put(self.path + "2", HUGE[: 16 * MIB], kind=UNSIGNED).expect()
                 seconds.append(time.monotonic() - started)
@@ -153,8 +161,8 @@ class Downloads(S3Test):
 
         self.start("--memory", f"{self.memory_mib}MiB")
         self.s3.put(self.path, self.data).expect()
-        slowest_s, put_seconds = in_parallel(self.download_all, put_while_they_run)
-        print(f"slowest download {slowest_s:.1f} s instead of {len(self.data) / self.bytes_per_s:.1f}, "
+        (first_s, later_s), put_seconds = in_parallel(self.download_all, put_while_they_run)
+        print(f"downloads waited up to {first_s:.1f} s for their first byte, and {later_s:.1f} s later, "
               f"slowest of {len(put_seconds)} puts {max(put_seconds):.2f} s, "
               f"peak {self.gateway.peak_bytes() // MIB} MiB", file=sys.stderr)
         self.assertLess(self.gateway.peak_bytes(), self.memory_mib * MIB)
