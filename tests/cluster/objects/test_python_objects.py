@@ -25,6 +25,7 @@ from harness import SOURCE_DIR
 from library import areg
 
 PIECE = 4 << 20
+ROUND_COUNTERS = 2, 3  # AREG_COUNT_READ_ROUNDS and AREG_COUNT_WRITE_ROUNDS
 LARGE = harness.seeded_random().randbytes(PIECE + 70_001)
 
 cluster = harness.Cluster(3, "rs:3,2", name="python_objects", sync="none", shards=2, objects=True)
@@ -115,6 +116,18 @@ class Files(WithClient):
             self.client.delete_object(self.name)
             self.client.collect(self.name, now=True)
             self.assertRaisesRegex(areg.Stale, "open it again", file.read, 1)
+
+    def test_an_object_of_one_piece_takes_six_rounds(self):
+        def rounds():
+            return sum(areg._library.lib.areg_counter(self.client._handle.at, counter) for counter in ROUND_COUNTERS)
+
+        def rounds_of_write(number):
+            before = rounds()
+            self.write(LARGE[: 300 << 10], f"{self.name}{number}")
+            return rounds() - before
+
+        # A read, two for the begin, two for the piece, and the commit. A late host can add some.
+        self.assertEqual(min(map(rounds_of_write, range(20))), 6)
 
     def test_large_reads_and_writes_make_no_copy_in_python(self):
         room = bytearray(len(LARGE))
