@@ -7,6 +7,7 @@ import unittest
 
 import harness
 import prometheus
+import s3_harness
 
 HOSTS = [f"s{i}" for i in range(1, 6)]
 RULES = prometheus.RULES.read_text()
@@ -236,8 +237,8 @@ class Files(unittest.TestCase):
         links = [row for alert in RULES.split("- alert: ")[1:] for row in re.findall(form, alert, re.DOTALL) or [alert]]
         self.assertCountEqual(links, re.findall(r'^\| <a id="(.*?)"></a>', page, re.MULTILINE))
 
-    def test_a_hosts_page_passes_promtool_and_has_every_metric_that_is_used(self) -> None:
-        with harness.Cluster(1, "repl:1", metrics=True) as cluster:
+    def test_the_pages_of_host_and_gateway_pass_promtool_and_have_every_metric_that_is_used(self) -> None:
+        with harness.Cluster(1, "repl:1", metrics=True, objects=True) as cluster:
             address = cluster.metrics_addresses()["s1"]
             page = ""
 
@@ -247,11 +248,14 @@ class Files(unittest.TestCase):
                 return "\nareg_cluster_health{" in page and "\nareg_scrub_age_seconds " in page
 
             harness.wait_until(is_complete, 30, "the host has scrubbed, and has judged the cluster")
-        self.assertEqual(promtool("check", "metrics", stdin=page.encode()), "")
-        known = set(re.findall(r"^(?:# TYPE )?(\w+)", page, re.MULTILINE))
+            with s3_harness.Gateway(cluster, s3_harness.Users(cluster.dir / "users.conf")) as gateway:
+                gateway.client().get("").expect()
+                gateway.await_metric("requests_total", 1)
+                pages = page, harness.http_get(gateway.metrics_address, "/metrics")[1]
+        self.assertEqual([promtool("check", "metrics", stdin=each.encode()) for each in pages], ["", ""])
+        known = set(re.findall(r"^(?:# TYPE )?(\w+)", "".join(pages), re.MULTILINE))
         known |= set(re.findall(r"- record: (\S+)", RULES))
         known.add("areg_cluster_member_problem")  # A healthy cluster has none.
-        known |= {"areg_s3_cluster_up", "areg_s3_requests_total"}  # test_s3_lab.py checks these.
         known.add("areg_backup_last_success_timestamp_seconds")  # test_nightly.py checks this one.
         used = re.findall(r"(?:\w+:)?\b(?:areg|process)_[\w:]+", " ".join([RULES, *prometheus.dashboard_queries()]))
         self.assertEqual(set(used) - known, set())

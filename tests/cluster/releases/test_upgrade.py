@@ -220,7 +220,7 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
 
         old.client().delete("bucket").expect(409)  # It has written the record to mark it.
         self.assertIn(b"0.2.0", new.client().get("bucket", query={"policy": ""}).expect(500).body)
-        self.assertIn("put or delete its policy", new.log())
+        harness.wait_until(lambda: "put or delete its policy" in new.log(), 30, "the gateway warns")
         new.unsigned("GET", "/bucket/key").expect(403)
         new.client().put("bucket", policy, {"policy": ""}).expect(204)
         self.assertEqual(new.client().get("bucket", query={"policy": ""}).body, policy)

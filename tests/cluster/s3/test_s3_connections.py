@@ -186,7 +186,7 @@ class Spools(S3Test):
     def test_without_a_temporary_folder_transfers_wait_and_the_log_says_why(self):
         self.start("--memory", "256MiB", variables={"TMPDIR": "/absent"})
         self.transfer_many()
-        self.assertIn("set TMPDIR", self.gateway.log())
+        harness.wait_until(lambda: "set TMPDIR" in self.gateway.log(), 30, "the gateway warns")
 
     def test_strangers_do_not_push_out_a_user(self):
         self.start("--memory", "256MiB")
