@@ -14,7 +14,7 @@ enum element {
     ELEMENT_BYTES_END,
     ELEMENT_EXPIRY,
     ELEMENT_ABORT,
-    ELEMENT_OF_VERSIONS, /* may come several times; it has no effect, because there are none */
+    ELEMENT_OF_VERSIONS, /* an action on old versions: it may repeat, and does nothing, as buckets keep none */
 };
 
 struct reading {
