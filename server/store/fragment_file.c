@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -447,6 +448,35 @@ static int read_extents(int descriptor, const struct extent *extents, uint32_t e
     return offset == bytes ? 0 : ENODATA;
 }
 
+/** By its last block: a read of its neighbor may have fetched the first ones. True if that cannot be found out. */
+static bool is_cached(const struct fragment_file *file, struct extent extent)
+{
+    const uint64_t last = (extent.block + extent.count - 1) * BLOCK_BYTES;
+    void *const page = mmap(NULL, 1, PROT_READ, MAP_SHARED, file->descriptor, (off_t)(last - last % getpagesize()));
+    if (page == MAP_FAILED)
+        return true;
+    unsigned char flags;
+    const bool is_resident = mincore(page, 1, &flags) != 0 || (flags & 1);
+    munmap(page, 1);
+    return is_resident;
+}
+
+/** Returns whether it has read the fragment. Any failure is left to a read through the cache. */
+static bool read_streamed(struct fragment_file *file, struct extent extent, uint8_t *to, size_t bytes)
+{
+    const size_t whole_bytes = (size_t)(extent.count - 1) * BLOCK_BYTES;
+    if (file->direct_descriptor < 0 || (uintptr_t)to % DIRECT_ALIGNMENT_BYTES != 0 ||
+        bytes - whole_bytes > BLOCK_BYTES || is_cached(file, extent) || ++file->miss_count % CACHED_MISS_INTERVAL == 0)
+        return false;
+    _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t last[BLOCK_BYTES];
+    const struct iovec parts[2] = {{.iov_base = to, .iov_len = whole_bytes},
+                                   {.iov_base = last, .iov_len = sizeof last}};
+    if (preadv(file->direct_descriptor, parts, 2, (off_t)(extent.block * BLOCK_BYTES)) < (ssize_t)bytes)
+        return false;
+    memcpy(to + whole_bytes, last, bytes - whole_bytes);
+    return true;
+}
+
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                    uint8_t *to, size_t bytes)
 {
@@ -454,6 +484,8 @@ enum areg_error fragment_file_read(struct fragment_file *file, const struct exte
     if (is_large(bytes) &&
         atomic_compare_exchange_strong(&file->new_blocks[extents[0].block % NEW_FRAGMENT_COUNT], &mark, 0))
         atomic_store(&file->unread_bytes, 0);
+    else if (is_large(bytes) && extent_count == 1 && read_streamed(file, extents[0], to, bytes))
+        return AREG_OK;
     return read_extents(file->descriptor, extents, extent_count, to, bytes) ? AREG_ECORRUPT : AREG_OK;
 }
 

@@ -24,6 +24,8 @@ enum {
     /* After so many bytes of large fragments were written and no new one was read, more bypass the page cache. */
     STREAM_BYTES_MIN = 64 << 20,
     NEW_FRAGMENT_COUNT = 251, /* a prime, because fragments of one size follow each other */
+    /* Of so many large fragments that come from the disk, one enters the page cache. */
+    CACHED_MISS_INTERVAL = 4,
 };
 
 /** How a file system gives space. */
@@ -42,6 +44,7 @@ struct fragment_file {
     int direct_descriptor;             /* the same file with O_DIRECT; -1: all writes use the page cache */
     atomic_uint_fast64_t unread_bytes; /* of large fragments, written since the last read of a new one */
     atomic_uint_fast64_t new_blocks[NEW_FRAGMENT_COUNT]; /* 1 + the first block of the latest ones, until it is read */
+    atomic_uint miss_count;                              /* of large fragments that the page cache has lacked */
     struct blocks blocks;
     struct disk_batch batch;
 

@@ -29,7 +29,7 @@ static struct {
     struct fragment_file file;
     struct random_source random;
     unsigned direct_count;
-    int direct_errno; /* with which direct writes fail; 0: they work */
+    int direct_errno; /* with which direct reads and writes fail; 0: they work */
     int punch_errno;  /* likewise */
     unsigned punch_count;
     size_t write_bytes_max; /* of one call, and every second call is interrupted; 0: no limit */
@@ -39,9 +39,18 @@ static struct {
     uint64_t now_ns;
     struct extent extents[EXTENT_COUNT_MAX];
     uint32_t extent_count;
-    uint8_t read[LARGE_BYTES];
+    unsigned direct_read_count;
 } disk;
 static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
+static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t copy[LARGE_BYTES];
+
+__attribute__((visibility("default"))) ssize_t preadv(int descriptor, const struct iovec *parts, int count,
+                                                      off_t offset)
+{
+    disk.direct_read_count++;
+    errno = disk.direct_errno;
+    return disk.direct_errno ? -1 : syscall(SYS_preadv, descriptor, parts, count, offset, (off_t)0);
+}
 
 __attribute__((visibility("default"))) ssize_t pwritev(int descriptor, const struct iovec *parts, int count,
                                                        off_t offset)
@@ -89,8 +98,8 @@ static enum areg_error overwrite(size_t bytes)
 
 static void assert_reads_back(size_t bytes)
 {
-    assert_int_equal(fragment_file_read(&disk.file, disk.extents, disk.extent_count, disk.read, bytes), AREG_OK);
-    assert_memory_equal(disk.read, fragment, bytes);
+    assert_int_equal(fragment_file_read(&disk.file, disk.extents, disk.extent_count, copy, bytes), AREG_OK);
+    assert_memory_equal(copy, fragment, bytes);
 }
 
 static void a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read(void **state)
@@ -117,6 +126,37 @@ static void a_fragment_that_was_read_before_ends_no_stream(void **state)
     assert_reads_back(LARGE_BYTES);
     assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
     assert_int_equal(disk.direct_count, 1);
+}
+
+/* Returns its size. */
+static size_t write_old_fragment(void)
+{
+    const size_t bytes = LARGE_BYTES - random_below(&disk.random, 2 * BLOCK_BYTES);
+    assert_int_equal(overwrite(bytes), AREG_OK);
+    assert_reads_back(bytes);
+    assert_int_equal(fdatasync(disk.file.descriptor), 0);
+    assert_int_equal(posix_fadvise(disk.file.descriptor, 0, 0, POSIX_FADV_DONTNEED), 0);
+    memset(copy, 0, sizeof copy);
+    return bytes;
+}
+
+static void an_old_fragment_enters_the_cache_only_if_it_is_read_often(void **state)
+{
+    (void)state;
+    const size_t bytes = write_old_fragment();
+    for (unsigned i = 1; i <= 3 * CACHED_MISS_INTERVAL; i++) {
+        assert_reads_back(bytes);
+        assert_int_equal(disk.direct_read_count, i < CACHED_MISS_INTERVAL ? i : CACHED_MISS_INTERVAL - 1);
+    }
+}
+
+static void a_direct_read_that_fails_falls_back_to_the_cache(void **state)
+{
+    (void)state;
+    const size_t bytes = write_old_fragment();
+    disk.direct_errno = EINVAL;
+    assert_reads_back(bytes);
+    assert_int_equal(disk.direct_read_count, 1);
 }
 
 static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(void **state)
@@ -158,9 +198,9 @@ static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_bloc
     disk.write_bytes_max = 1001;
     assert_int_equal(overwrite(BYTES), AREG_OK);
     assert_reads_back(BYTES);
-    assert_int_equal(pread(disk.file.descriptor, disk.read, BLOCK_BYTES, BYTES), REST_BYTES);
-    assert_memory_equal(disk.read, zeroes, REST_BYTES);
-    assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, disk.read, 3 * BLOCK_BYTES + 1), AREG_ECORRUPT);
+    assert_int_equal(pread(disk.file.descriptor, copy, BLOCK_BYTES, BYTES), REST_BYTES);
+    assert_memory_equal(copy, zeroes, REST_BYTES);
+    assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy, 3 * BLOCK_BYTES + 1), AREG_ECORRUPT);
 }
 
 static void the_scrub_reads_the_disk_and_ends_no_stream(void **state)
@@ -257,8 +297,8 @@ static void pass_a_minute(uint64_t commit_seen)
 static void assert_stored(unsigned index)
 {
     const struct extent extent = extent_of(index);
-    assert_int_equal(fragment_file_read(&disk.file, &extent, 1, disk.read, LARGE_BYTES), AREG_OK);
-    assert_true(disk.read[1] == index + 1 && disk.read[LARGE_BYTES - 2] == index + 1);
+    assert_int_equal(fragment_file_read(&disk.file, &extent, 1, copy, LARGE_BYTES), AREG_OK);
+    assert_true(copy[1] == index + 1 && copy[LARGE_BYTES - 2] == index + 1);
 }
 
 /** The file has the space of so many fragments and the headroom, by its own figures and by the file system's. */
@@ -375,7 +415,7 @@ static int set_up(void **state)
     fragment_file_allow_direct(&disk.file, directory);
     if (disk.file.direct_descriptor < 0) /* on a file system without O_DIRECT, the choice is still tested */
         disk.file.direct_descriptor = dup(disk.file.descriptor);
-    disk.direct_count = 0;
+    disk.direct_count = disk.direct_read_count = 0;
     disk.direct_errno = 0;
     disk.punch_errno = 0;
     disk.is_full = false;
@@ -399,6 +439,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_FILE(a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read),
         WITH_FILE(a_fragment_that_was_read_before_ends_no_stream),
+        WITH_FILE(an_old_fragment_enters_the_cache_only_if_it_is_read_often),
+        WITH_FILE(a_direct_read_that_fails_falls_back_to_the_cache),
         WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
         WITH_FILE(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),
