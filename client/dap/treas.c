@@ -546,6 +546,19 @@ static enum areg_error leave_one_out(struct ask *ask, struct candidate *candidat
     return AREG_OK;
 }
 
+/* Whether the value's digest will cover all that is used: the data fragments, whose padding is all zeroes. */
+static bool needs_only_digest(const struct ask *ask, const struct coded_value *value)
+{
+    const unsigned k = ask->config->code.k;
+    if (voters_minus(voters_all(k), value->present).bits)
+        return false;
+    const size_t fragment_bytes = codec_fragment_bytes(value->entry.value_bytes, k);
+    for (size_t at = value->entry.value_bytes; at < k * fragment_bytes; at++)
+        if (value->fragments[at / fragment_bytes].at[at % fragment_bytes] != 0)
+            return false;
+    return true;
+}
+
 /* Decode the value, unless that is done. `*matches` is false if fragments were discarded or more are needed. */
 static enum areg_error settle_value(struct ask *ask, struct candidate *candidate, bool *matches)
 {
@@ -553,6 +566,11 @@ static enum areg_error settle_value(struct ask *ask, struct candidate *candidate
     if (ask->piece_count > 0 && list_is_candidate_of(candidate, &ask->decoded))
         return AREG_OK;
     pieces_drop(ask->pieces, &ask->piece_count);
+    if (needs_only_digest(ask, &candidate->value)) {
+        const enum areg_error error = decode(ask, candidate, candidate->value.present, matches);
+        if (error != AREG_OK || *matches)
+            return error;
+    }
     if (!PLANTED(PLANT_MIXED_DECODE) && discard_bent(ask, candidate)) {
         *matches = false;
         return AREG_OK;
