@@ -288,6 +288,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->deadline_ns = op->deadline_ns;
     operation->stall_ns = op->stall_ns;
     operation->due_ns = access->due_ns;
+    operation->expected_bytes = access->expected_bytes;
     operation->entered_ns = now_ns;
     operation->phase = 0;
     operation->lost_floor = TAG_ZERO;

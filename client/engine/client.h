@@ -137,6 +137,7 @@ struct client_access {
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
     bool has_follow_up;           /* conditional PUT: the next write on its tag will need no claim (follow_up.h) */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
+    uint32_t expected_bytes;      /* GET of an object's piece: its size. Else 0 */
     uint64_t due_ns;              /* hosts write in the order of this time; 0: none */
     struct hold_use hold;
     /*

@@ -91,6 +91,7 @@ struct view {
     struct client_peer *all_peers;    /* the client's */
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
+    struct voters late;               /* members whose fragment of an object's piece has come too late */
     bool meets_new_values;            /* ec: the last get-data found a value that was not confirmed yet */
     uint32_t question_count;
     uint64_t ceiling_z; /* the largest that a member has shown */
@@ -260,6 +261,7 @@ struct operation {
     uint64_t deadline_ns;
     uint64_t stall_ns; /* as in struct client_op, like the next one */
     uint64_t due_ns;
+    uint32_t expected_bytes; /* as in struct client_access */
     struct hold_use hold;
     bool is_overrun;   /* by writers, so its looks ask for a hold, but wait for none */
     bool has_own_hold; /* `hold.id` is not that of a call */

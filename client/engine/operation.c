@@ -100,9 +100,38 @@ static bool is_impatient(const struct operation *operation)
            (operation->kind == CLIENT_MOVE && (!operation->has_order || operation->view == operation->target));
 }
 
+/*
+ * A member that sends a large fragment replies after all that send none, however fast it is. So the order of replies
+ * would turn the reads of pieces to the parity fragments, which need arithmetic, and room in the hosts' caches.
+ */
+static bool reads_piece(const struct operation *operation)
+{
+    return operation->expected_bytes > 0 && operation->view->config.code.k > 1;
+}
+
+/* Those to ask only if the others are not enough. */
+static struct voters slow_members(const struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    const struct view *view = operation->view;
+    const struct code code = view->config.code;
+    struct voters slow = reads_piece(operation) ? view->late : view->slow;
+    /* A host is silent while it sends a fragment. */
+    const uint64_t sending_ns = operation->expected_bytes / 1024 / code.k * HEDGE_FACTOR * client->kib_ns;
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (leads_elsewhere(client, view, i) ||
+            peer_is_slow(client, view->peers[i], now_ns - u64_min(sending_ns, now_ns)))
+            voters_add(&slow, i);
+    if (!reads_piece(operation))
+        return slow;
+    const struct voters all = code_deciders(code);
+    return voters_minus(all, code_least_quorum(code, QUORUM_READ, voters_minus(all, slow)));
+}
+
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
+    if (view->question_count % ALL_ASKED_INTERVAL == 0)
+        view->late = (struct voters){0};
     struct ask_options options = {
         .config = &view->config,
         .codec = view->codec,
@@ -113,7 +142,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .hedge_kib_ns = HEDGE_FACTOR * client->kib_ns,
         .hedge_ns_max = (operation->deadline_ns - now_ns) / 4,
         .near = near_members(operation),
-        .slow = view->slow,
+        .slow = slow_members(client, operation, now_ns),
         .absent = operation_absent(client, operation, now_ns),
         .is_impatient = is_impatient(operation),
         .growth = operation_is_write(operation) ? operation->write.growth : GROWTH_IRRELEVANT,
@@ -125,9 +154,6 @@ struct ask_options operation_ask_options(struct client *client, struct operation
     };
     /* Only all members together can show that such a value is complete. */
     options.asks_all |= view->meets_new_values && !operation_is_write(operation);
-    for (unsigned i = 0; i < view->config.member_count; i++)
-        if (leads_elsewhere(client, view, i) || peer_is_slow(client, view->peers[i], now_ns))
-            voters_add(&options.slow, i);
     return options;
 }
 
@@ -139,13 +165,26 @@ static bool has_found_unconfirmed(const struct ask *ask)
     return true;
 }
 
+/* Those that were asked for a fragment, and have not replied. */
+static struct voters overtaken_members(const struct ask *ask)
+{
+    struct voters overtaken = {0};
+    for (unsigned i = 0; ask->kind == ASK_GET_DATA && i < ask->config->member_count; i++)
+        if (ask->members[i].is_awaited && ask->members[i].wanted.want != WANT_TAGS && !voters_has(ask->decoded_from, i))
+            voters_add(&overtaken, i);
+    return overtaken;
+}
+
 void operation_note_slow(struct operation *operation)
 {
     const struct code code = operation->view->config.code;
     if (code_hands_off(code) && operation->ask.kind == ASK_GET_DATA && !operation_is_write(operation))
         operation->view->meets_new_values = has_found_unconfirmed(&operation->ask);
-    operation->view->slow =
-        voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
+    if (reads_piece(operation))
+        operation->view->late = voters_union(operation->view->late, overtaken_members(&operation->ask));
+    else
+        operation->view->slow =
+            voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
 }
 
 void operation_close_ask(struct client *client, struct operation *operation)

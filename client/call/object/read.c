@@ -168,8 +168,9 @@ static bool submit_due(struct machine *machine)
             first = get;
     if (!first)
         return false;
-    object_submit(machine, (struct client_op){.kind = CLIENT_GET, .key = key_of(object, first, object->id)},
-                  take_event);
+    const struct client_op op = {
+        .kind = CLIENT_GET, .key = key_of(object, first, object->id), .access.expected_bytes = first->bytes};
+    object_submit(machine, op, take_event);
     machine->step.slot = (unsigned)(first - reader->gets);
     machine->submitted = after_submit;
     return true;
