@@ -21,6 +21,8 @@ enum {
 static bool is_starving(const struct machine *machine, uint64_t age_ns)
 {
     const uint64_t timeout_ns = machine->request.timeout_ms * (uint64_t)MS;
+    if (machine->request.kind == AREG_CALL_OBJECT_COLLECT) /* Its timer brings it back. */
+        return false;
     if (machine->options.holds_at_once)
         return true;
     /* The shortest try says little about a transaction, which may lose early in one try and late in the next. */
@@ -54,7 +56,7 @@ bool starving_note_loss(struct machine *machine, uint64_t begin_ns)
         /* Later tries also wait for holds, and would lengthen each other. */
         starving->try_ns_max = u64_max(starving->try_ns_max, now_ns - begin_ns);
         starving->try_ns_min = u64_min(starving->try_ns_min, now_ns - begin_ns);
-        if (machine->object || !is_starving(machine, starving->loss_count * starving->try_ns_min))
+        if (!is_starving(machine, starving->loss_count * starving->try_ns_min))
             return false;
         hold->id = random_next(&machine->random) | 1;
     }
@@ -111,7 +113,8 @@ bool machine_has_idle_holds(const struct machine *machine)
 {
     const enum machine_step_kind kind = machine->step.kind;
     return machine->starving.unreleased_id &&
-           (kind == MACHINE_DONE || (kind == MACHINE_SLEEP && machine->time.now_ns >= machine->starving.keep_ns));
+           (kind == MACHINE_DONE || (kind == MACHINE_PAUSE && machine->object) ||
+            (kind == MACHINE_SLEEP && machine->time.now_ns >= machine->starving.keep_ns));
 }
 
 void machine_note_released(struct machine *machine)

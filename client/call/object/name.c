@@ -12,6 +12,12 @@ static void read_name(struct machine *machine, enum client_op_kind kind);
 
 /* ---------------------------------------------------------------- reading and writing */
 
+/* Only a change of the name needs its turn. */
+static struct hold_use holds_of(struct machine *machine)
+{
+    return machine->object->edit && machine->starving.hold.id ? starving_use_holds(machine) : (struct hold_use){0};
+}
+
 static void fail(struct machine *machine, enum areg_error error)
 {
     machine->object->has_met_full = error == AREG_EFULL;
@@ -64,7 +70,8 @@ static void write_name(struct machine *machine, enum name_change change)
         .key = object_key_at(machine, OBJECT_NAME),
         .access = {.is_conditional = !(PLANTED(PLANT_OBJECT_COMMIT_PLAIN) && object->edit == edit_commit),
                    .is_zero_exact = true,
-                   .expected_tag = object->read_tag}};
+                   .expected_tag = object->read_tag,
+                   .hold = holds_of(machine)}};
     if (name->has_manifest || name->item_count > 0) {
         const struct summary summary = name_summary(name);
         op.kind = CLIENT_PUT;
@@ -140,11 +147,13 @@ static void read_name(struct machine *machine, enum client_op_kind kind)
 {
     const struct tag due_tag = machine->object->settings.due_tag;
     machine->object->settings.due_tag = TAG_ZERO;
-    object_submit(machine,
-                  (struct client_op){.kind = kind,
-                                     .key = object_key_at(machine, OBJECT_NAME),
-                                     .access = {.sees_intents = !tag_is_zero(due_tag), .tag_floor = due_tag}},
-                  after_read);
+    object_submit(
+        machine,
+        (struct client_op){
+            .kind = kind,
+            .key = object_key_at(machine, OBJECT_NAME),
+            .access = {.sees_intents = !tag_is_zero(due_tag), .tag_floor = due_tag, .hold = holds_of(machine)}},
+        after_read);
 }
 
 /* If the name has changed since, the write's condition fails. But only a read may make the commit fail. */

@@ -3,11 +3,13 @@
 import contextlib
 import functools
 import http.client
+import itertools
 import json
+import threading
 
 import harness
 from harness import must
-from proxy import ProxiedCluster
+from proxy import ProxiedCluster, Proxy
 from s3_harness import (LARGE, MIB, SMALL, Connection, GatewayTest, Reply, S3Test, checksum, etag, in_parallel,
                         lifecycle, new_cluster, parts_xml, statement, tagging)
 
@@ -208,6 +210,34 @@ class Interruptions(GatewayTest):
         with self.assertRaises(http.client.IncompleteRead) as cut:
             late.read()
         self.assertTrue(data.startswith(cut.exception.partial))
+
+
+class Distance(S3Test):
+    def test_a_distant_gateway_gets_its_turn_beside_one_that_never_stops_tagging(self):
+        self.start("--timeout", "30s", cluster=self.enterContext(new_cluster(3, "ec:2+1")))
+        self.s3.put(self.path).expect()
+        relays = {host: self.enterContext(Proxy(int(address.rpartition(":")[2])))
+                  for host, address in self.cluster.addresses.items()}
+        self.cluster = self.cluster.with_programs(self.cluster.bin_dir)
+        self.cluster.addresses = {host: f"{host}@{relay.address}" for host, relay in relays.items()}
+        self.cluster.seeds = self.cluster.where()
+        distant, is_done = self.new_gateway("--timeout", "30s").client(), threading.Event()
+        for relay in relays.values():
+            relay.delay(0.02)
+
+        def tag():
+            for number in itertools.takewhile(lambda _: not is_done.is_set(), itertools.count()):
+                self.s3.put(self.path, tagging({"near": number}), {"tagging": ""}).expect()
+
+        def write():
+            try:
+                distant.put(self.path, tagging({"far": 1}), {"tagging": ""}).expect()
+                distant.put(self.path, SMALL).expect()
+            finally:
+                is_done.set()
+
+        in_parallel(tag, write)
+        self.assert_holds(SMALL)
 
 
 if __name__ == "__main__":

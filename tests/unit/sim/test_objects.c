@@ -38,6 +38,14 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     }
 }
 
+static void holds_on_names_break_nothing(void **state)
+{
+    (void)state;
+    struct sim_options options = busy_options(SIM_OBJECTS_ANY);
+    options.has_early_holds = true;
+    plant_assert_none_found(&options, 2);
+}
+
 static void a_run_commits_reads_lists_and_collects_and_can_be_repeated(void **state)
 {
     (void)state;
@@ -57,6 +65,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_planted_bug_is_found),
         cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
+        cmocka_unit_test(holds_on_names_break_nothing),
         cmocka_unit_test(a_run_commits_reads_lists_and_collects_and_can_be_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
