@@ -6,6 +6,7 @@
 #include "client/cli/commands/batch.h"
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/object.h"
+#include "client/engine/client.h"
 #include "core/digest.h"
 #include "core/key.h"
 #include "core/text/escape.h"
@@ -54,9 +55,14 @@ static enum exit_code write_register(const struct call *call, struct areg_client
     if (!key_is_valid(slice_borrow(key, strlen(key))))
         return call_fail_error(call, AREG_EINVAL, "a key must have 1..1024 bytes");
     enum areg_error error = word ? content_read(word, &value, why) : AREG_OK;
+    if (error == AREG_ETOOBIG) {
+        /* The search for an object pool may have found no pool at all. */
+        const bool has_pool = strcmp(areg_detail(client), NO_OBJECT_POOL_TEXT) == 0;
+        return call_fail_error(call, error, "%s; %s", why,
+                               has_pool ? "choose an object pool with --pool" : areg_detail(client));
+    }
     if (error)
-        return call_fail_error(call, error, "%s%s", why,
-                               error == AREG_ETOOBIG ? "; choose an object pool with --pool" : "");
+        return call_fail_error(call, error, "%s", why);
     const struct areg_op_options options = {.base = base};
     struct areg_tag tag = {0};
     char tag_text[AREG_TAG_TEXT_BYTES];

@@ -66,7 +66,8 @@ class OnCluster(unittest.TestCase):
         with open(large, "wb") as file:
             file.truncate(1 << 40)
         began = time.monotonic()
-        self.assertIn(b"larger than 16 MiB", self.areg("put", "big", f"@{large}", exit_code=1).stderr)
+        self.assertIn(b"larger than 16 MiB; choose", self.areg("put", "big", f"@{large}", exit_code=1).stderr)
+        self.assertIn(b"there is no pool", self.areg("put", "big", f"@{large}", "--pool", "typo", exit_code=1).stderr)
         self.areg("put", "big", stdin=bytes(VALUE_BYTES_MAX + 1), exit_code=1)
         with open("/dev/zero", "rb") as endless:
             arguments = [harness.program("areg"), "put", "big", "--seeds", self.cluster.seeds]
