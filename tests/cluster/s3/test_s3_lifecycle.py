@@ -4,7 +4,7 @@ import sys
 import time
 
 import harness
-from harness import IS_SLOW
+from harness import IS_SLOW, must
 from s3_harness import (LARGE, SECONDS_MAX, SMALL, GatewayTest, S3Test, checksum, in_parallel, lifecycle, new_cluster,
                         parts_xml, tagging)
 
@@ -179,6 +179,36 @@ class Lifecycle(S3Test):
         self.gateway.await_metric("cluster_up", 1)
         self.s3 = self.new_gateway().client()
         self.await_keys([])
+
+    def test_a_pass_completes_beside_a_change_of_the_code(self):
+        self.begin("--lifecycle-day", "1s")
+        self.fill([f"old/{number}" for number in range(300)])
+        self.fill(["key"], LARGE)
+        change = self.cluster.reconfig_begin("pool", "set", "objects", "--code", "ec:2+1")
+        self.set_rules(("old/", PAST)).expect()
+        must(harness.finish(change, 5 * SECONDS_MAX))
+        self.await_keys(["key"])
+        self.assert_holds(LARGE)
+
+    def test_another_gateway_completes_the_pass_of_one_that_was_stopped(self):
+        self.begin()
+        gateway = self.hold_pass(("", PAST))
+        gateway.process.terminate()
+        gateway.resume()
+        self.assertEqual(gateway.process.wait(SECONDS_MAX), 0)
+        self.new_gateway("--lifecycle-day", "1s")
+        self.await_keys([])
+
+    def test_a_gateway_whose_key_can_only_read_warns_and_deletes_nothing(self):
+        self.start(cluster=self.enterContext(new_cluster(1, "repl:1", secure=True)))
+        self.fill(["key"])
+        self.set_rules(("", 1)).expect()
+        key = harness.keygen(self.cluster.dir, "reader")
+        must(self.cluster.reconfig("allow", "add", "reader", key, "--pool", "objects", "--role", "read"))
+        self.cluster = self.cluster.with_key("reader")
+        reader = self.new_gateway("--lifecycle-day", "1s")
+        harness.wait_until(lambda: "rules will be tried again" in reader.log(), SECONDS_MAX, "a pass fails")
+        self.assertEqual(self.keys(), ["key"])
 
 
 if __name__ == "__main__":
