@@ -26,6 +26,7 @@ def prefix_of(against: str) -> Path:
         tree.mkdir(parents=True)
         run(*git, "archive", "-o", tree / "source.tar", revision)
         run("tar", "-xf", tree / "source.tar", "-C", tree)
-        run(tree / "scripts/build.sh", "release", "aregd", "areg", "areg-lab", "areg-reconfig")
+        gateway = ["areg-s3"] if (tree / "client/s3").is_dir() else []
+        run(tree / "scripts/build.sh", "release", "aregd", "areg", "areg-lab", "areg-reconfig", *gateway)
         is_whole.touch()
     return tree / "build/release"
