@@ -125,8 +125,8 @@ enum s3_error bucket_change(struct request *request, enum setting setting, struc
             return S3_OK;
         if (!bucket_set(bucket, setting, document))
             return S3_NO_MEMORY;
-        bucket->is_deleting =
-            false; /* A gateway of 0.2.0 would clear the mark at its next put, and drop the settings. */
+        /* A gateway of 0.2.0 would clear the mark at its next put, and drop the settings. */
+        bucket->is_deleting = false;
         const enum areg_error outcome = bucket_write(request, bucket, &bucket->record_id);
         if (!outcome && setting == SETTING_LIFECYCLE)
             expirer_wake(&request->gateway->expirer);

@@ -7,8 +7,7 @@
 #include "client/s3/protocol/policy.h"
 #include "client/s3/request.h"
 
-/** Read the object and its bucket, and check the user's permission, unless `action` is none. The range is the whole
- * object. */
+/** Read the object and its bucket, and check the permission for `action`, if any. The range is the whole object. */
 enum s3_error source_open(struct request *request, const char *bucket_name, const char *key, enum action action);
 /** Take the next bytes of the range; none only at the end. They are lent until the next call. */
 enum s3_error source_take(struct request *request, size_t bytes_max, struct slice *data);

@@ -38,8 +38,8 @@ void add_cors_headers(struct request *request)
 {
     struct cors_request asked;
     struct cors_grant grant;
-    if (bucket_setting(&request->bucket, SETTING_CORS).bytes >
-        0) /* A cache must not give this reply to another origin. */
+    /* A cache must not give this reply to another origin. */
+    if (bucket_setting(&request->bucket, SETTING_CORS).bytes > 0)
         reply_header(request, "Vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method");
     if (!judge(request, &asked, &grant))
         return;

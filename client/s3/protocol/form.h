@@ -30,8 +30,7 @@ struct form {
 
 /** `form` is zeroed. `content_type` may be NULL. */
 enum s3_error form_init(struct form *form, const char *content_type);
-/** Take some of `input`. `*data` is a part of the file, lent by both. It is empty in the call that reaches FORM_FILE.
- */
+/** Take some of `input`. `*data` is a part of the file, lent by both; empty in the call that reaches FORM_FILE. */
 enum s3_error form_take(struct form *form, struct slice *input, struct slice *data);
 /** It ignores case. NULL: there is none. */
 const char *form_field(const struct form *form, const char *name);

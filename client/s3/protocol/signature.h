@@ -1,6 +1,5 @@
 /*
- * Checks signatures: version 4 in the header, in the query, in forms and in chunks; version 2 in the query and in
- * forms.
+ * Checks signatures: version 4 in headers, queries, forms and chunks; version 2 in queries and forms.
  */
 #ifndef CLIENT_S3_PROTOCOL_SIGNATURE_H
 #define CLIENT_S3_PROTOCOL_SIGNATURE_H
