@@ -461,12 +461,18 @@ static bool is_cached(const struct fragment_file *file, struct extent extent)
     return is_resident;
 }
 
+/** Multiples of the golden ratio have no period that a pattern of reads could match. */
+static bool lets_miss_enter(struct fragment_file *file)
+{
+    return ++file->miss_count * UINT32_C(0x9E3779B9) < UINT32_MAX / MISSES_PER_ENTRY;
+}
+
 /** Returns whether it has read the fragment. Any failure is left to a read through the cache. */
 static bool read_streamed(struct fragment_file *file, struct extent extent, uint8_t *to, size_t bytes)
 {
     const size_t whole_bytes = (size_t)(extent.count - 1) * BLOCK_BYTES;
     if (file->direct_descriptor < 0 || (uintptr_t)to % DIRECT_ALIGNMENT_BYTES != 0 ||
-        bytes - whole_bytes > BLOCK_BYTES || is_cached(file, extent) || ++file->miss_count % CACHED_MISS_INTERVAL == 0)
+        bytes - whole_bytes > BLOCK_BYTES || is_cached(file, extent) || lets_miss_enter(file))
         return false;
     _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t last[BLOCK_BYTES];
     const struct iovec parts[2] = {{.iov_base = to, .iov_len = whole_bytes},

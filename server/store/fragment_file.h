@@ -25,7 +25,7 @@ enum {
     STREAM_BYTES_MIN = 64 << 20,
     NEW_FRAGMENT_COUNT = 251, /* a prime, because fragments of one size follow each other */
     /* Of so many large fragments that come from the disk, one enters the page cache. */
-    CACHED_MISS_INTERVAL = 4,
+    MISSES_PER_ENTRY = 4,
 };
 
 /** How a file system gives space. */
