@@ -156,7 +156,8 @@ static enum areg_error begin_with_quorum(struct ask *ask, uint64_t now_ns)
     if (error != AREG_OK || ask->asks_all || !ask->dap->is_quorum(ask, fast))
         return error;
     ask->spared = voters_minus(ask->due, fast);
-    ask->spared_until_ns = now_ns + ask->hedge_ns;
+    ask->spared_until_ns =
+        now_ns + ask_limit_patience_ns(ask, ask->hedge_ns + ask->awaited_bytes * ask->hedge_kib_ns / 1024);
     ask->due = fast;
     if (ask->spared.bits)
         ask_wake_at(ask, ask->spared_until_ns);
@@ -173,7 +174,8 @@ static bool fails_to_bring(const struct ask *ask, unsigned member_index, uint64_
     if (member->wanted.want == WANT_TAGS || voters_has(voters_union(ask->replied, ask->due), member_index))
         return false;
     const struct candidate *newest = ask->candidate_count ? &ask->candidates[ask->candidate_count - 1] : NULL;
-    const size_t bytes = newest ? codec_fragment_bytes(newest->value.entry.value_bytes, ask->config->code.k) : 0;
+    const size_t bytes =
+        newest ? codec_fragment_bytes(newest->value.entry.value_bytes, ask->config->code.k) : ask->awaited_bytes;
     return !member->is_awaited || now_ns + ask->hedge_ns / 4 >= list_payload_late_ns(ask, member_index, bytes);
 }
 
@@ -239,6 +241,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->hedge_ns = options->hedge_ns;
     ask->hedge_kib_ns = options->hedge_kib_ns;
     ask->hedge_ns_max = options->hedge_ns_max;
+    ask->awaited_bytes = options->awaited_bytes;
     ask->delivering = (struct voters){0};
     ask->slow = options->slow;
     ask->absent = options->absent;
@@ -675,6 +678,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     member->is_held = status == REPLY_HELD;
     member->denial = status == REPLY_DENIED ? reply->denial : DENIAL_NONE;
     member->is_awaited = false;
+    member->replied_ns = now_ns;
     member->retry_ns = UINT64_MAX;
     voters_remove(&ask->emptied, member_index);
     if (status == REPLY_UNKNOWN_CONFIG && reply->fence != FENCE_WAITING) /* Otherwise it may still register. */

@@ -135,6 +135,7 @@ enum { CANDIDATE_IS_HOPELESS = MEMBER_COUNT_MAX + 1 };
 struct ask_member {
     uint64_t sent_ns;         /* when the last request was first sent; 0: not yet, or no reply will come */
     uint64_t posted_ns;       /* when the last request was sent or resent */
+    uint64_t replied_ns;      /* when the last reply came */
     uint64_t retry_ns;        /* after a refusal: when to ask again; else UINT64_MAX */
     uint32_t sent_count;      /* requests so far */
     enum reply_status status; /* of the last reply */
@@ -172,6 +173,7 @@ struct ask {
     uint64_t hedge_ns;            /* a reply is late after this time, */
     uint64_t hedge_kib_ns;        /* plus this for each KiB of payload, */
     uint64_t hedge_ns_max;        /* but at most this, to leave time for asking another member */
+    size_t awaited_bytes;         /* GET_DATA: of each fragment, if the caller knows that; else 0 */
     struct voters delivering;     /* awaited members whose link is busy with payloads; set by the engine */
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
@@ -299,6 +301,7 @@ struct ask_options {
     uint64_t hedge_ns;
     uint64_t hedge_kib_ns;
     uint64_t hedge_ns_max;
+    size_t awaited_bytes;
     struct voters slow;
     struct voters absent; /* silent for long: operations do not wait for them */
     struct voters near;   /* a worker's own host */

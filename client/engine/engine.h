@@ -94,6 +94,7 @@ struct view {
     struct voters late;               /* members whose fragment of an object's piece has come too late */
     bool meets_new_values;            /* ec: the last get-data found a value that was not confirmed yet */
     uint32_t question_count;
+    uint32_t piece_count;
     uint64_t ceiling_z; /* the largest that a member has shown */
 };
 

@@ -109,13 +109,13 @@ static bool reads_piece(const struct operation *operation)
     return operation->expected_bytes > 0 && operation->view->config.code.k > 1;
 }
 
-/* Those to ask only if the others are not enough. */
+/* Members to ask only if the others are not enough. */
 static struct voters slow_members(const struct client *client, const struct operation *operation, uint64_t now_ns)
 {
     const struct view *view = operation->view;
     const struct code code = view->config.code;
     struct voters slow = reads_piece(operation) ? view->late : view->slow;
-    /* A host is silent while it sends a fragment. */
+    /* A host seems silent while it sends a fragment, so that time does not count. */
     const uint64_t sending_ns = operation->expected_bytes / 1024 / code.k * HEDGE_FACTOR * client->kib_ns;
     for (unsigned i = 0; i < view->config.member_count; i++)
         if (leads_elsewhere(client, view, i) ||
@@ -130,7 +130,7 @@ static struct voters slow_members(const struct client *client, const struct oper
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
-    if (view->question_count % ALL_ASKED_INTERVAL == 0)
+    if (reads_piece(operation) && view->piece_count++ % ALL_ASKED_INTERVAL == 0)
         view->late = (struct voters){0};
     struct ask_options options = {
         .config = &view->config,
@@ -141,6 +141,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .hedge_ns = operation->kind == CLIENT_MOVE ? HEDGE_NS_MOVE : peer_hedge_ns(client),
         .hedge_kib_ns = HEDGE_FACTOR * client->kib_ns,
         .hedge_ns_max = (operation->deadline_ns - now_ns) / 4,
+        .awaited_bytes = operation->expected_bytes / view->config.code.k,
         .near = near_members(operation),
         .slow = slow_members(client, operation, now_ns),
         .absent = operation_absent(client, operation, now_ns),
@@ -165,14 +166,27 @@ static bool has_found_unconfirmed(const struct ask *ask)
     return true;
 }
 
-/* Those that were asked for a fragment, and have not replied. */
-static struct voters overtaken_members(const struct ask *ask)
+static uint64_t reply_ns(const struct ask_member *member)
 {
-    struct voters overtaken = {0};
-    for (unsigned i = 0; ask->kind == ASK_GET_DATA && i < ask->config->member_count; i++)
-        if (ask->members[i].is_awaited && ask->members[i].wanted.want != WANT_TAGS && !voters_has(ask->decoded_from, i))
-            voters_add(&overtaken, i);
-    return overtaken;
+    return member->replied_ns - u64_min(member->posted_ns, member->replied_ns);
+}
+
+/* Members that a read has done without, or whose fragment took far longer than the fastest one. At least k are left. */
+static struct voters late_members(const struct ask *ask)
+{
+    struct voters skipped = {0};
+    uint64_t fastest_ns = UINT64_MAX;
+    for (unsigned i = 0; (uint64_t)ask->decoded_from.bits >> i; i++) {
+        if (voters_has(ask->decoded_from, i))
+            fastest_ns = u64_min(fastest_ns, reply_ns(&ask->members[i]));
+        else
+            voters_add(&skipped, i);
+    }
+    struct voters late = skipped;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (voters_has(ask->decoded_from, i) && reply_ns(&ask->members[i]) > HEDGE_FACTOR * fastest_ns + ask->hedge_ns)
+            voters_add(&late, i);
+    return voters_count(late) + ask->config->code.k <= ask->config->member_count ? late : skipped;
 }
 
 void operation_note_slow(struct operation *operation)
@@ -180,8 +194,8 @@ void operation_note_slow(struct operation *operation)
     const struct code code = operation->view->config.code;
     if (code_hands_off(code) && operation->ask.kind == ASK_GET_DATA && !operation_is_write(operation))
         operation->view->meets_new_values = has_found_unconfirmed(&operation->ask);
-    if (reads_piece(operation))
-        operation->view->late = voters_union(operation->view->late, overtaken_members(&operation->ask));
+    if (reads_piece(operation) && operation->ask.kind == ASK_GET_DATA && operation->ask.piece_count > 0)
+        operation->view->late = late_members(&operation->ask);
     else
         operation->view->slow =
             voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));

@@ -78,12 +78,33 @@ static void a_member_that_was_late_is_spared_for_a_while(void **state)
     assert_int_equal(read_piece(0), DATA_MEMBERS);
 }
 
+/* Hosts 1 to 4 reply at once, and host 0 after this time. */
+static void read_with_delay(uint64_t delay_ns)
+{
+    world_clear_log();
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_GET, .access.expected_bytes = 4 << 20}, "k");
+    world_exchange((struct voters){0x1E});
+    world.now_ns += delay_ns;
+    assert_true(world_run(id, world.now_ns + 3000 * MS));
+}
+
+static void a_distant_member_is_spared_although_it_is_never_overtaken(void **state)
+{
+    (void)state;
+    read_with_delay(1 * MS);
+    assert_int_equal(read_piece(0), DATA_MEMBERS);
+    read_with_delay(30 * MS);
+    assert_int_equal(read_piece(0), 0xE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(pieces_come_from_the_data_members_even_if_the_others_reply_first, open_world,
                                         close_world),
         cmocka_unit_test_setup_teardown(a_read_of_a_piece_leaves_the_other_members_alone, open_world, close_world),
+        cmocka_unit_test_setup_teardown(a_distant_member_is_spared_although_it_is_never_overtaken, open_world,
+                                        close_world),
         cmocka_unit_test_setup_teardown(a_member_that_was_late_is_spared_for_a_while, open_world, close_world),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
