@@ -21,7 +21,7 @@ enum {
 static bool is_starving(const struct machine *machine, uint64_t age_ns)
 {
     const uint64_t timeout_ns = machine->request.timeout_ms * (uint64_t)MS;
-    if (machine->request.kind == AREG_CALL_OBJECT_COLLECT) /* Its timer brings it back. */
+    if (machine->request.kind == AREG_CALL_OBJECT_COLLECT) /* Garbage can wait. */
         return false;
     if (machine->options.holds_at_once)
         return true;

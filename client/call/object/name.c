@@ -51,14 +51,16 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
         object->read_tag = outcome->done->tag;
         object->written_ns = machine->time.now_ns;
     }
-    if (!error)
+    if (!error) {
+        starving_reset(machine);
         object->then(machine, AREG_OK);
-    else if (error != AREG_ESTALE && error != AREG_EMAYBE)
+    } else if (error != AREG_ESTALE && error != AREG_EMAYBE) {
         fail(machine, error);
-    else if (error == AREG_EMAYBE && machine->time.now_ns >= machine->deadline_ns)
+    } else if (error == AREG_EMAYBE && machine->time.now_ns >= machine->deadline_ns) {
         object->then(machine, error);
-    else if (!machine_back_off(machine, read_again))
+    } else if (!machine_back_off(machine, read_again)) {
         fail(machine, AREG_EUNAVAIL);
+    }
 }
 
 static void write_name(struct machine *machine, enum name_change change)

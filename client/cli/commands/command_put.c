@@ -57,9 +57,9 @@ static enum exit_code write_register(const struct call *call, struct areg_client
     enum areg_error error = word ? content_read(word, &value, why) : AREG_OK;
     if (error == AREG_ETOOBIG) {
         /* The search for an object pool may have found no pool at all. */
-        const bool has_pool = strcmp(areg_detail(client), NO_OBJECT_POOL_TEXT) == 0;
+        const bool is_of_registers = strcmp(areg_detail(client), NO_OBJECT_POOL_TEXT) == 0;
         return call_fail_error(call, error, "%s; %s", why,
-                               has_pool ? "choose an object pool with --pool" : areg_detail(client));
+                               is_of_registers ? "choose an object pool with --pool" : areg_detail(client));
     }
     if (error)
         return call_fail_error(call, error, "%s", why);
