@@ -28,15 +28,17 @@ class Bench(unittest.TestCase):
         return harness.run([harness.program("areg-lab"), "bench", "--seeds", self.cluster.seeds, *map(str, arguments)])
 
     def test_a_checked_cache_saves_bytes_and_a_session_saves_requests(self):
+        # With more hosts, a slow one makes a read fetch the value once more: for a hedge, or to write it back.
+        cluster = self.enterContext(harness.Cluster(hosts=1, code="repl:1", name="loads-cache", sync="none"))
         load = ("--mix", "c", "--keys", 1, "--clients", 1, "--value", "64KiB", "--ops", 100)
-        self.assertNotIn("hit_share", self.cluster.bench(*load)["read"])
-        checked = self.cluster.bench(*load, "--cache", "1MiB")
+        self.assertNotIn("hit_share", cluster.bench(*load)["read"])
+        checked = cluster.bench(*load, "--cache", "1MiB")
         self.assertEqual((checked["read"]["hit_share"], checked["read"]["silent_share"]), (1, 0))
         self.assertLess(checked["counters"]["bytes_received"], 1024)  # a slow seed may still send its configuration
-        session = self.cluster.bench(*load, "--cache", "1MiB", "--max-age", "1h")
+        session = cluster.bench(*load, "--cache", "1MiB", "--max-age", "1h")
         self.assertGreaterEqual(session["read"]["silent_share"], 0.98)
         self.assertLessEqual(session["counters"]["reads"], 2)
-        self.assertEqual(self.cluster.bench(*load, "--cache", "1KiB")["read"]["hit_share"], 0)
+        self.assertEqual(cluster.bench(*load, "--cache", "1KiB")["read"]["hit_share"], 0)
 
     def test_text_and_csv_show_shares_and_rough_percentiles(self):
         path = self.cluster.dir / "load.csv"
