@@ -246,6 +246,21 @@ static bool code_fits(const struct map *map, const struct map_pool *recoded, con
     return true;
 }
 
+/* A spare host that is down may be all that keeps a pool from being short. The rescue would then wait for it. */
+static void name_needed_spares(const struct cluster_view *view, struct advised_command *command)
+{
+    const struct map *map = view->shards.map;
+    struct advised_command longer = *command;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        if (host->weight > 0 && !is_named(command, &host->id) && !is_there(view, &host->id) &&
+            longer.host_count < sizeof longer.hosts / sizeof *longer.hosts)
+            longer.hosts[longer.host_count++] = (struct advised_host){.id = host->id, .successor = SUCCESSOR_OTHER};
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->shards && pool->pool.shard_first != MAP_SHARD && !would_be_short(map, pool, command) &&
+            would_be_short(map, pool, &longer))
+            *command = longer;
+}
+
 /* A smaller code may have taken a host out of the first shards, although the rescue was to rebuild it for others. */
 static void keep_empty_hosts(const struct cluster_view *view, struct advised_command *command)
 {
@@ -310,6 +325,8 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
     find_heirs(view, SEARCH_SAME_SLOT, &command);
     find_heirs(view, SEARCH_ANY_SLOT, &command);
     const struct map_pool *recoded = command.host_count > 0 ? find_code(shards, &command) : NULL;
+    if (recoded)
+        name_needed_spares(view, &command);
     if (recoded && !code_fits(map, recoded, &command))
         keep_empty_hosts(view, &command);
     const bool are_removed = map && (recoded ? code_fits(map, recoded, &command) : can_do_without(view, &command));
