@@ -24,6 +24,7 @@ struct person {
     struct cluster_status status; /* the last one */
     enum on_lost on_lost;         /* for the next rescue, after the last one has listed lost registers */
     bool prefers_older;           /* to writing lost registers anew, where status offers both */
+    bool has_replaced;            /* lost values, after the last fault */
     bool is_stormy;               /* other faults go on */
     uint64_t wait_count;          /* since the advice has changed */
 };
@@ -347,6 +348,12 @@ static void replace_lost(struct person *admin, const struct advice *advice)
                    admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
+    /* The admin cannot write a lost object again. If the other values were not the cause, a rescue deletes it. */
+    if (sim->objects && admin->has_replaced && advice->keep_older.verb != VERB_NONE) {
+        run_rescue(admin, &advice->keep_older, admin->on_lost = ON_LOST_DELETE);
+        return;
+    }
+    admin->has_replaced = !admin->is_stormy;
     switch_off_unreachable(sim); /* The admin borrows a client, and must reach only hosts that others reach. */
     process_crash(sim, 0);       /* A new process, since a write waits for earlier ones of its handle. */
     workload_allow(sim, 0);
