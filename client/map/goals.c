@@ -173,13 +173,21 @@ static void after_reading_earlier(struct map_job *job)
     job_end(job);
 }
 
+static void after_reading(struct map_job *job)
+{
+    if (job->options.spreads && job->held && map_is_founded(job->held))
+        job_begin(job, STAGE_VISIT, job->held, job_end);
+    else
+        job_end(job);
+}
+
 void goal_begin(struct map_job *job)
 {
     switch (job->options.goal) {
     case MAP_READ:
         /* A refusal with the number 1 may stand for a founding that has not written a map yet. */
         job->serial_seen = job->options.serial > 1 ? job->options.serial : 0;
-        register_read(job, job_end);
+        register_read(job, after_reading);
         break;
     case MAP_READ_EARLIER:
         register_get_earlier(job, job->options.serial, after_reading_earlier);

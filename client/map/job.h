@@ -68,6 +68,7 @@ struct map_job_options {
     uint32_t shard_count;
     bool is_forced; /* READ, after a forced rescue: write the newest copy in any case, with far larger numbers */
     bool may_write; /* READ: the client is an admin or a host */
+    bool spreads;   /* READ: then hand the map to the hosts that are up, as WRITE does */
 };
 
 /** Errors are those of the engine's operations, and those named above. AREG_EMAYBE: the map may still be written. */

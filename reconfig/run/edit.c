@@ -398,6 +398,8 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         return code;
     if (!has_effect) {
         admin_say(admin, "the cluster already has this change");
+        if (!is_known_to_hosts(edit)) /* After a failure, the rebalancer spreads the map later. */
+            map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ, .spreads = true}).map);
         return await_hosts(edit, edit->base);
     }
     if (edit->base->serial == 0) {
