@@ -292,6 +292,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->entered_ns = now_ns;
     operation->phase = 0;
     operation->lost_floor = TAG_ZERO;
+    operation->has_skipped_absent = false;
     operation->corrupt = (struct voters){0};
     operation->has_order = false;
     operation->again_ns = UINT64_MAX;

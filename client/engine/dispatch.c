@@ -2,6 +2,7 @@
  * Routes each event of an operation to the file that handles its kind: phases.c, move.c or reconfigure.c. When a write
  * ends, the next write to its key begins at once.
  */
+#include "client/dap/excuse.h"
 #include "client/engine/engine.h"
 
 #include "client/engine/key_holds.h"
@@ -196,6 +197,17 @@ static bool gives_up_on_absent(const struct ask *ask)
     return ask->kind == ASK_GET_DATA ? ask->is_impatient : ask->kind == ASK_PUT_DATA && !ask->is_move;
 }
 
+/* A value that only a member that is down can complete may have been written anew in the successor. */
+static void skip_absent(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct ask *ask = &operation->ask;
+    if (operation->state != OP_GETTING_DATA || !ask->config || ask->is_impatient || ask->next.bytes == 0 ||
+        operation->kind == CLIENT_MOVE || now_ns < operation->entered_ns + ASK_PATIENCE_NS)
+        return;
+    if (voters_common(excuse_hopes(ask), operation_absent(client, operation, now_ns)).bits)
+        ask->is_impatient = operation->has_skipped_absent = true;
+}
+
 /*
  * A read with `stall_ns` goes on while members that owe it a reply deliver payloads. Their link is busy, so a timeout
  * or another request would only queue more bytes. A read that waits for an intent has had its replies.
@@ -242,6 +254,7 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
         operation->hint_ns = now_ns + HINT_NS_AGAIN; /* Its members are there, and their link is busy enough. */
     else if (now_ns >= operation->hint_ns)
         locate_stalled(client, operation, now_ns);
+    skip_absent(client, operation, now_ns);
     if (operation->ask.config && gives_up_on_absent(&operation->ask))
         operation->ask.absent = operation_absent(client, operation, now_ns);
     proceed(client, operation, operation->ask.config ? ask_tick(&operation->ask, now_ns) : AREG_OK, now_ns);

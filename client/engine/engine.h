@@ -285,6 +285,7 @@ struct operation {
     struct carried carried;
     struct decision decision;
     struct tag lost_floor;        /* tag of a value lost in an earlier configuration; the result must not be older */
+    bool has_skipped_absent;      /* so that value may not be lost after all */
     struct voters corrupt;        /* members that the last get phase did without; a put replaces their records, */
     uint32_t corrupt_index;       /* if it goes to the configuration with this index */
     enum operation_state resumed; /* LINKING, SETTLING, READING_NEXT: the phase to continue with */

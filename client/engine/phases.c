@@ -208,14 +208,21 @@ static void compare_with_expected(struct client *client, struct operation *opera
         write_back(client, operation, now_ns);
 }
 
+/* Drop what a get-data has found, and begin a phase in the current configuration. */
+static void start_over(struct client *client, struct operation *operation, enum operation_state phase, uint64_t now_ns)
+{
+    carried_fini(&operation->carried);
+    operation->lost_floor = TAG_ZERO;
+    operation->has_skipped_absent = false;
+    operation->outcome.detail[0] = 0;
+    begin_in(client, operation, phase, view_ref(sequence_current(client, operation->shard)), now_ns);
+}
+
 /* The size of the current value is known, or the value is lost: ask for room again. */
 static void after_measuring(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     operation_note_growth(operation);
-    carried_fini(&operation->carried);
-    operation->lost_floor = TAG_ZERO;
-    operation->outcome.detail[0] = 0;
-    begin_in(client, operation, OP_GETTING_TAG, view_ref(sequence_current(client, operation->shard)), now_ns);
+    start_over(client, operation, OP_GETTING_TAG, now_ns);
 }
 
 /* All configurations have been asked for their data. */
@@ -228,7 +235,10 @@ static void after_get_data(struct client *client, struct operation *operation, u
         return;
     }
     if (tag_compare(found, operation->lost_floor) < 0) {
-        operation_end(client, operation, AREG_ECORRUPT);
+        if (operation->has_skipped_absent)
+            start_over(client, operation, OP_GETTING_DATA, now_ns);
+        else
+            operation_end(client, operation, AREG_ECORRUPT);
         return;
     }
     if (operation_is_write(operation)) {

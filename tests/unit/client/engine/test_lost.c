@@ -268,6 +268,22 @@ static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(v
     world_close();
 }
 
+static void a_member_that_is_down_does_not_hide_a_value_that_was_written_anew_during_a_change(void **state)
+{
+    (void)state;
+    for (unsigned pool = 4; pool <= 5; pool++) {
+        open_written(pool);
+        world_damage(0, "01", "k");
+        world.hosts[4].is_silent = true;
+        world_install(world_describe(0, "rs:5,3", "01235"), "0123");
+        const struct client_op read = {.kind = CLIENT_GET, .deadline_ns = world.now_ns + 5000 * MS};
+        assert_int_equal(world_do(read, "k"), AREG_EUNAVAIL);
+        assert_int_equal(put(2), AREG_OK);
+        assert_reads(2);
+        world_close();
+    }
+}
+
 /* ---------------------------------------------------------------- moves */
 
 static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **state)
@@ -629,6 +645,7 @@ int main(void)
         cmocka_unit_test(copies_of_different_ages_are_lost_until_they_are_written_or_deleted),
         cmocka_unit_test(a_decided_write_is_not_repeated_over_its_own_lost_value),
         cmocka_unit_test(a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it),
+        cmocka_unit_test(a_member_that_is_down_does_not_hide_a_value_that_was_written_anew_during_a_change),
         cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
         cmocka_unit_test(a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum),
         cmocka_unit_test(a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads),
