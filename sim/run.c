@@ -158,11 +158,24 @@ static bool is_retired(const struct sim *sim, uint32_t number)
     return sequence->is_dropped || number != sequence_base(sequence);
 }
 
-/* An accepted copy keeps data that a change without it has retired. So does a removed host that has missed a pool's
- * deletion. */
+static bool is_last_member(const struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    const struct sim_config *config = sim->configs[number];
+    for (unsigned i = 0; i < config->config.member_count; i++)
+        if (config->hosts[i] != host_index && !(disaster_absent(sim) >> config->hosts[i] & 1))
+            return false;
+    return true;
+}
+
+/*
+ * An accepted copy keeps data that a change without it has retired. If all other members are lost, it cannot even learn
+ * of that change. A removed host that has missed a pool's deletion keeps its data, too.
+ */
 static bool may_keep(struct sim *sim, uint32_t host_index, uint32_t number)
 {
     bool is_kept;
+    if (disaster_is_accepted(sim, host_index, number) && is_last_member(sim, host_index, number))
+        return true;
     if (sim->disaster.accepted_slots[host_index] == 0 &&
         (!sim->hosts[host_index].has_ever_left || !sim->configs[number]->sequence->is_dropped))
         return false;

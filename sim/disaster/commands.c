@@ -188,13 +188,6 @@ void commands_scrub(struct sim *sim)
 
 /* ---------------------------------------------------------------- what a command claims */
 
-/* Whether the host has this configuration from before --accept-data. */
-static bool is_restored(const struct sim *sim, uint32_t host_index, uint32_t number)
-{
-    const uint32_t slot = shadow_of(sim, host_index, number)->slot;
-    return slot != 0 && slot <= sim->disaster.accepted_slots[host_index];
-}
-
 /* What is wrong with this member of a finalized configuration; NULL: nothing. */
 static const char *find_defect(const struct sim *sim, uint32_t number, unsigned member_index)
 {
@@ -203,14 +196,14 @@ static const char *find_defect(const struct sim *sim, uint32_t number, unsigned 
         return "has lost its data";
     if (disaster_absent(sim) >> host_index & 1)
         return "is gone";
-    return is_restored(sim, host_index, number) ? "has it from a restored copy" : NULL;
+    return disaster_is_accepted(sim, host_index, number) ? "has it from a restored copy" : NULL;
 }
 
 /* Whether the command has promised that the shard no longer depends on what this member had. */
 static bool is_promised(const struct sim *sim, const struct typed_command *typed, uint32_t number, uint32_t host_index)
 {
     return !typed || change_takes_out(&typed->change, &sim->hosts[host_index].id) ||
-           (is_forced_rescue(typed) && is_restored(sim, host_index, number));
+           (is_forced_rescue(typed) && disaster_is_accepted(sim, host_index, number));
 }
 
 /* Without `typed`, for all members. */

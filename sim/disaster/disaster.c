@@ -317,6 +317,12 @@ void disaster_accept(struct sim *sim, uint32_t host_index)
     sim->losses.set_back &= ~(UINT64_C(1) << host_index);
 }
 
+bool disaster_is_accepted(const struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    const uint32_t slot = shadow_of(sim, host_index, number)->slot;
+    return slot != 0 && slot <= sim->disaster.accepted_slots[host_index];
+}
+
 void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
 {
     losses_allow_restore(sim);

@@ -78,6 +78,8 @@ bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t nu
 bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);
 /** aregd --accept-data, for a host that is down. */
 void disaster_accept(struct sim *sim, uint32_t host_index);
+/** Whether the host has this configuration from before --accept-data. */
+bool disaster_is_accepted(const struct sim *sim, uint32_t host_index, uint32_t number);
 /** Stop these hosts, and start them from their copies. */
 void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted);
 
