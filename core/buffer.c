@@ -1,4 +1,5 @@
 #include "core/buffer.h"
+#include "core/minmax.h"
 
 #include "core/check.h"
 #include "core/counted.h"
@@ -218,7 +219,7 @@ int slice_compare(struct slice a, struct slice b)
     const int order = bytes_min ? memcmp(a.at, b.at, bytes_min) : 0;
     if (order != 0)
         return order;
-    return (a.bytes > b.bytes) - (a.bytes < b.bytes);
+    return u64_compare(a.bytes, b.bytes);
 }
 
 int slice_equal(struct slice a, struct slice b)

@@ -7,6 +7,8 @@
 #ifndef CORE_TAG_H
 #define CORE_TAG_H
 
+#include "core/minmax.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -22,9 +24,7 @@ struct tag {
 
 static inline int tag_compare(struct tag a, struct tag b)
 {
-    if (a.z != b.z)
-        return a.z < b.z ? -1 : 1;
-    return (a.w > b.w) - (a.w < b.w);
+    return a.z != b.z ? u64_compare(a.z, b.z) : u64_compare(a.w, b.w);
 }
 
 static inline bool tag_equal(struct tag a, struct tag b)

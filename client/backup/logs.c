@@ -8,6 +8,7 @@
 #include "core/envelope.h"
 #include "core/floor.h"
 #include "core/key.h"
+#include "core/minmax.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,7 +75,7 @@ int inner_compare(struct inner a, struct inner b)
         return a.number == INNER_RECORD ? 1 : -1;
     if (a.id != b.id)
         return a.id > b.id ? 1 : -1;
-    return (a.number > b.number) - (a.number < b.number);
+    return u64_compare(a.number, b.number);
 }
 
 struct slice unit_key(const struct export_record *record)

@@ -1,6 +1,7 @@
 #include "client/cli/backup_folder.h"
 
 #include "core/array.h"
+#include "core/minmax.h"
 
 #include <dirent.h>
 #include <fnmatch.h>
@@ -35,7 +36,7 @@ static int compare_numbers(const struct dirent **a, const struct dirent **b)
 {
     const uint64_t first = strtoull((*a)->d_name, NULL, 10);
     const uint64_t second = strtoull((*b)->d_name, NULL, 10);
-    return (first > second) - (first < second);
+    return u64_compare(first, second);
 }
 
 /* Takes `path`, which is NULL without memory. */

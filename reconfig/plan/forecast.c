@@ -55,7 +55,7 @@ static int compare(const void *a, const void *b)
 {
     const double x = *(const double *)a;
     const double y = *(const double *)b;
-    return (x > y) - (x < y);
+    return x < y ? -1 : x > y;
 }
 
 /* The median and the 99th percentile of reads, or of writes. */

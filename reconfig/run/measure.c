@@ -79,7 +79,7 @@ static int compare(const void *a, const void *b)
 {
     const uint32_t x = *(const uint32_t *)a;
     const uint32_t y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
+    return u64_compare(x, y);
 }
 
 static void settle_round_trips(struct measuring *measuring)

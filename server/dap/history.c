@@ -6,6 +6,7 @@
 
 #include "core/check.h"
 #include "core/history_page.h"
+#include "core/minmax.h"
 #include "server/dap/config.h"
 
 #include <inttypes.h>
@@ -78,7 +79,7 @@ static int compare_newest_first(const void *a, const void *b)
 {
     const struct history_entry *first = a;
     const struct history_entry *second = b;
-    return (first->index < second->index) - (first->index > second->index);
+    return u64_compare(second->index, first->index);
 }
 
 /* Leave out the descriptors that are not wanted, or do not fit. Returns the size of the encoded page. */

@@ -1,6 +1,7 @@
 #include "server/replica/config_snapshot.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "server/dap/config.h"
 #include "server/replica/keep.h"
 #include "server/replica/registration.h"
@@ -32,7 +33,7 @@ static int compare_slot(const void *slot, const void *entry)
 {
     const uint32_t wanted = *(const uint32_t *)slot;
     const uint32_t found = ((const struct config_entry *)entry)->slot;
-    return (wanted > found) - (wanted < found);
+    return u64_compare(wanted, found);
 }
 
 const struct config_entry *config_snapshot_find(const struct config_snapshot *snapshot, uint32_t slot)
@@ -46,7 +47,7 @@ static int compare_shard(const void *shard, const void *entry)
 {
     const uint32_t wanted = *(const uint32_t *)shard;
     const uint32_t found = ((const struct config_entry *)entry)->shard;
-    return (wanted > found) - (wanted < found);
+    return u64_compare(wanted, found);
 }
 
 const struct config_entry *config_snapshot_final(const struct config_snapshot *snapshot, uint32_t shard)

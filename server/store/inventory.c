@@ -2,6 +2,7 @@
 
 #include "core/array.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "server/store/record.h"
 #include "server/store/share.h"
 #include "server/store/timers.h"
@@ -94,7 +95,7 @@ static int name_compare(const void *left, const void *right)
 {
     const uint64_t a = ((const struct fragment_name *)left)->place;
     const uint64_t b = ((const struct fragment_name *)right)->place;
-    return (a > b) - (a < b);
+    return u64_compare(a, b);
 }
 
 /** Replace `*number` by that of the first stored fragment from there on. */

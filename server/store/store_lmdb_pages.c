@@ -1,5 +1,6 @@
 #include "server/store/store_lmdb_pages.h"
 
+#include "core/minmax.h"
 #include "server/store/backend.h"
 #include "server/store/fragment_file.h"
 
@@ -226,7 +227,7 @@ static bool walk_key_is_next(struct walk *walk, struct slice key, enum page_kind
         return false;
     int order = 1;
     if (walk->last_key_bytes > 0 && is_number)
-        order = (number_at(key.at) > number_at(walk->last_key)) - (number_at(key.at) < number_at(walk->last_key));
+        order = u64_compare(number_at(key.at), number_at(walk->last_key));
     else if (walk->last_key_bytes > 0)
         order = slice_compare(key, slice_borrow(walk->last_key, walk->last_key_bytes));
     const bool is_next = order > 0 || (order == 0 && walk->was_separator);

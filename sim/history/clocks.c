@@ -147,7 +147,7 @@ static int compare_points(const void *a, const void *b)
     const struct clock_point *y = b;
     if (x->id != y->id)
         return x->id < y->id ? -1 : 1;
-    return (x->at_ns > y->at_ns) - (x->at_ns < y->at_ns);
+    return x->at_ns < y->at_ns ? -1 : x->at_ns > y->at_ns;
 }
 
 enum areg_error clocks_refer_to(struct clocks *clocks, uint64_t id, uint64_t *contradicted_id)

@@ -1,6 +1,7 @@
 #include "sim/history/serial_order.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "sim/history/dependency_graph.h"
 
 #include <stdlib.h>
@@ -65,11 +66,6 @@ struct serial_order {
     struct dependency_graph graph;
 };
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static const struct history_op *op_at(const struct serial_order *order, uint32_t op_index)
 {
     return &order->history->ops[op_index];
@@ -102,16 +98,16 @@ static int compare_members(const void *a, const void *b, void *arg)
     const struct serial_history *history = arg;
     const uint32_t i = *(const uint32_t *)a;
     const uint32_t j = *(const uint32_t *)b;
-    int result = compare_numbers(history->ops[i].client, history->ops[j].client);
+    int result = u64_compare(history->ops[i].client, history->ops[j].client);
     if (!result)
-        result = compare_numbers(history->ops[i].txn, history->ops[j].txn);
+        result = u64_compare(history->ops[i].txn, history->ops[j].txn);
     if (!result)
-        result = compare_numbers(history->ops[i].clock_id, history->ops[j].clock_id);
+        result = u64_compare(history->ops[i].clock_id, history->ops[j].clock_id);
     if (!result && history->ops[i].txn)
-        result = compare_numbers(history->key_indices[i], history->key_indices[j]);
+        result = u64_compare(history->key_indices[i], history->key_indices[j]);
     if (!result && history->ops[i].txn)
-        result = compare_numbers(history->ops[i].kind, history->ops[j].kind);
-    return result ? result : compare_numbers(i, j);
+        result = u64_compare(history->ops[i].kind, history->ops[j].kind);
+    return result ? result : u64_compare(i, j);
 }
 
 static void group_txns(struct serial_order *order)
@@ -161,12 +157,12 @@ static int compare_accesses(const void *a, const void *b)
 {
     const struct access *x = a;
     const struct access *y = b;
-    int result = compare_numbers(x->key_index, y->key_index);
+    int result = u64_compare(x->key_index, y->key_index);
     if (!result)
         result = tag_compare(x->version, y->version);
     if (!result)
-        result = compare_numbers(x->role, y->role);
-    return result ? result : compare_numbers(x->op_index, y->op_index);
+        result = u64_compare(x->role, y->role);
+    return result ? result : u64_compare(x->op_index, y->op_index);
 }
 
 static void add_access(struct serial_order *order, uint32_t op_index, enum role role, struct tag version)
@@ -200,11 +196,11 @@ static void add_reading(struct serial_order *order, uint32_t op_index)
 
 static int compare_values(const struct serial_history *history, uint32_t i, uint32_t j)
 {
-    int result = compare_numbers(history->key_indices[i], history->key_indices[j]);
+    int result = u64_compare(history->key_indices[i], history->key_indices[j]);
     if (!result)
-        result = compare_numbers(history->ops[i].has_value, history->ops[j].has_value);
+        result = u64_compare(history->ops[i].has_value, history->ops[j].has_value);
     if (!result && history->ops[i].has_value)
-        result = compare_numbers(history->ops[i].value_hash, history->ops[j].value_hash);
+        result = u64_compare(history->ops[i].value_hash, history->ops[j].value_hash);
     return result;
 }
 
@@ -215,8 +211,8 @@ static int compare_unversioned(const void *a, const void *b, void *arg)
     const uint32_t j = *(const uint32_t *)b;
     int result = compare_values(history, i, j);
     if (!result)
-        result = compare_numbers(history->ops[i].status == HISTORY_FAIL, history->ops[j].status == HISTORY_FAIL);
-    return result ? result : compare_numbers(i, j);
+        result = u64_compare(history->ops[i].status == HISTORY_FAIL, history->ops[j].status == HISTORY_FAIL);
+    return result ? result : u64_compare(i, j);
 }
 
 /* The first two writes without a version that wrote the value of this read, failed ones last. */
@@ -504,8 +500,8 @@ static int compare_ends(const void *a, const void *b, void *arg)
     const struct serial_order *order = arg;
     const uint32_t i = *(const uint32_t *)a;
     const uint32_t j = *(const uint32_t *)b;
-    const int result = compare_numbers(end_of(order, &order->txns[i]), end_of(order, &order->txns[j]));
-    return result ? result : compare_numbers(i, j);
+    const int result = u64_compare(end_of(order, &order->txns[i]), end_of(order, &order->txns[j]));
+    return result ? result : u64_compare(i, j);
 }
 
 /* The ends of the transactions form a chain of helpers. Each transaction follows the last end before its start. */

@@ -1,6 +1,7 @@
 #include "sim/history/value_order.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 
@@ -51,17 +52,12 @@ struct value_order {
     uint32_t last_initial_read; /* the read of the initial state that began last */
 };
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static int compare_identities(const struct sighting *a, const struct sighting *b)
 {
-    int order = compare_numbers(a->identity_kind, b->identity_kind);
+    int order = u64_compare(a->identity_kind, b->identity_kind);
     if (!order)
-        order = compare_numbers(a->identity[0], b->identity[0]);
-    return order ? order : compare_numbers(a->identity[1], b->identity[1]);
+        order = u64_compare(a->identity[0], b->identity[0]);
+    return order ? order : u64_compare(a->identity[1], b->identity[1]);
 }
 
 static int compare_sightings(const void *a, const void *b)
@@ -70,8 +66,8 @@ static int compare_sightings(const void *a, const void *b)
     const struct sighting *y = b;
     int order = compare_identities(x, y);
     if (!order)
-        order = compare_numbers(x->role, y->role);
-    return order ? order : compare_numbers(x->op_index, y->op_index);
+        order = u64_compare(x->role, y->role);
+    return order ? order : u64_compare(x->op_index, y->op_index);
 }
 
 static bool is_forward(const struct zone *zone)
@@ -84,10 +80,10 @@ static int compare_zones(const void *a, const void *b)
 {
     const struct zone *x = a;
     const struct zone *y = b;
-    int order = compare_numbers(!is_forward(x), !is_forward(y));
+    int order = u64_compare(!is_forward(x), !is_forward(y));
     if (!order)
-        order = compare_numbers(x->first_end_ns, y->first_end_ns);
-    return order ? order : compare_numbers(x->first_end_op, y->first_end_op);
+        order = u64_compare(x->first_end_ns, y->first_end_ns);
+    return order ? order : u64_compare(x->first_end_op, y->first_end_op);
 }
 
 static const struct history_op *op_at(const struct value_order *order, uint32_t op_index)

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/floor.h"
+#include "core/minmax.h"
 
 #include <stdlib.h>
 
@@ -44,23 +45,18 @@ struct version_order {
     bool has_loose_write; /* of unknown outcome, and without a version */
 };
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static int compare_versioned(const void *a, const void *b)
 {
     const struct versioned *x = a;
     const struct versioned *y = b;
     const int order = tag_compare(x->version, y->version);
-    return order ? order : compare_numbers(x->op_index, y->op_index);
+    return order ? order : u64_compare(x->op_index, y->op_index);
 }
 
 static int compare_values(const struct unversioned *a, const struct unversioned *b)
 {
-    const int order = compare_numbers(a->has_value, b->has_value);
-    return order ? order : compare_numbers(a->value_hash, b->value_hash);
+    const int order = u64_compare(a->has_value, b->has_value);
+    return order ? order : u64_compare(a->value_hash, b->value_hash);
 }
 
 static int compare_unversioned(const void *a, const void *b)
@@ -69,18 +65,18 @@ static int compare_unversioned(const void *a, const void *b)
     const struct unversioned *y = b;
     int order = compare_values(x, y);
     if (!order)
-        order = compare_numbers(x->has_failed, y->has_failed);
+        order = u64_compare(x->has_failed, y->has_failed);
     if (!order)
-        order = compare_numbers(x->start_ns, y->start_ns);
-    return order ? order : compare_numbers(x->op_index, y->op_index);
+        order = u64_compare(x->start_ns, y->start_ns);
+    return order ? order : u64_compare(x->op_index, y->op_index);
 }
 
 static int compare_moments(const void *a, const void *b)
 {
     const struct moment *x = a;
     const struct moment *y = b;
-    const int order = compare_numbers(x->at_ns, y->at_ns);
-    return order ? order : compare_numbers(x->position, y->position);
+    const int order = u64_compare(x->at_ns, y->at_ns);
+    return order ? order : u64_compare(x->position, y->position);
 }
 
 static const struct history_op *op_at(const struct version_order *order, uint32_t op_index)

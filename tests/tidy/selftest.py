@@ -135,6 +135,7 @@ PLANTED = [
     ("opening", {"server/store/store_memory.c": "int memory(void);\n"}, "opens with a comment"),
     ("guards", {"core/a.h": "/* A. */\n#ifndef A_H\n#define A_H\n#endif\n"}, "CORE_A_H"),
     ("types", header("core/a.h", "typedef struct {\n    int a;\n} thing;\n"), "typedef"),
+    ("comparisons", header("core/a.h", "#define ORDER (a.w > b.w) - (a.w < b.w)\n"), "u64_compare"),
     ("cmake", {"tests/unit/core/a.c": "int a;\n", "tests/unit/core/CMakeLists.txt": "# a.c\n"}, "does not name it"),
     ("cmake", {"tests/unit/core/a.c": "int a;\n"}, "tests/unit/core/CMakeLists.txt"),
     ("format", source("core/a.c", "int  a;\n"), "clang-format"),

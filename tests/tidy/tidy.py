@@ -431,6 +431,13 @@ def rule_types(tree):
                 yield path, line, "a typedef of a struct, union or enum"
 
 
+def rule_comparisons(tree):
+    for path in tree.files(C_NAMES):
+        for line, text in numbered(tree.code(path)):
+            if not path.startswith("tests/") and re.search(r"\((.+) [<>] (.+)\) - \((\1 [<>] \2|\2 [<>] \1)\)", text):
+                yield path, line, "gcc 12 for arm64 miscompiles a difference of two comparisons; use u64_compare()"
+
+
 def rule_cmake(tree):
     """CMake finds sources and unit tests by itself. Every other .c is named by the nearest CMakeLists.txt above it, or
     by the test that builds it."""

@@ -4,6 +4,7 @@
 #include "client/call/object/object.h"
 
 #include "core/array.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <inttypes.h>
@@ -131,7 +132,7 @@ static int compare_parts(const void *left, const void *right)
         return a->number < b->number ? -1 : 1;
     if (a->time_ms != b->time_ms)
         return a->time_ms < b->time_ms ? -1 : 1;
-    return (a->attempt > b->attempt) - (a->attempt < b->attempt);
+    return u64_compare(a->attempt, b->attempt);
 }
 
 /* Keep one attempt of each wanted part. */
