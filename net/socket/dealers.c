@@ -211,11 +211,15 @@ static void plan_attempt(struct dealers *dealers, struct dealer *peer)
     set_due(dealers, peer, time_ns + wait_ns / 2 + time_ns % (wait_ns / 2));
 }
 
-/** Look up the host's name. If there is no thread or descriptor for it, the next attempt tries again. */
-static void start_lookup(struct dealers *dealers, unsigned peer_index)
+/** Look up the host's name, if it has one. Without a thread or descriptor for that, the next attempt tries again. */
+static void look_up_if_due(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
+    struct numbers numbers;
+    if (peer->lookup || clock_now_ns() < peer->look_up_ns || numbers_of_number(peer->address, &numbers))
+        return;
     peer->look_up_ns = clock_now_ns() + LOOK_UP_NS;
+    dealers->due_ns = u64_min(dealers->due_ns, peer->look_up_ns);
     peer->lookup = lookup_start(peer->address);
     peer->is_starved = !peer->lookup;
     if (peer->lookup && !watch(dealers, lookup_fd(peer->lookup), peer_index * WATCHED_KINDS + WATCHED_LOOKUP))
@@ -260,9 +264,7 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
 static void try_again(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
-    struct numbers numbers;
-    if (!peer->lookup && clock_now_ns() >= peer->look_up_ns && !numbers_of_number(peer->address, &numbers))
-        start_lookup(dealers, peer_index);
+    look_up_if_due(dealers, peer_index);
     if (peer->numbers.count > 0)
         connect_now(dealers, peer_index);
     else
@@ -356,7 +358,28 @@ static void tend(struct dealers *dealers)
             try_again(dealers, i);
         else if (peer->due_ns < dealers->due_ns)
             dealers->due_ns = peer->due_ns;
+        if (!peer->stream || peer->is_up)
+            continue;
+        /* The former address of a container often gives no answer at all, while its name leads to the new one. */
+        look_up_if_due(dealers, i);
+        if (peer->look_up_ns > time_ns)
+            dealers->due_ns = u64_min(dealers->due_ns, peer->look_up_ns);
     }
+}
+
+/** Whether the peer is not up, and its name no longer leads to the address that worked last and was tried last. */
+static bool has_moved(const struct dealer *peer)
+{
+    for (unsigned i = 0; i < peer->numbers.count; i++)
+        if (strcmp(peer->numbers.at[i], peer->tried) == 0)
+            return false;
+    return !peer->is_up && peer->worked[0] && strcmp(peer->tried, peer->worked) == 0;
+}
+
+static void reconnect(struct dealers *dealers, unsigned peer_index)
+{
+    close_stream(dealers, peer_index);
+    connect_now(dealers, peer_index);
 }
 
 /** The answer to a look-up has come. */
@@ -377,6 +400,8 @@ static void take_numbers(struct dealers *dealers, unsigned peer_index)
         connect_now(dealers, peer_index);
     else if (is_first)
         plan_attempt(dealers, peer); /* the next attempt looks it up again */
+    else if (has_moved(peer) && !dealers->is_ending)
+        reconnect(dealers, peer_index);
 }
 
 /* ---------------------------------------------------------------- peers */
