@@ -63,6 +63,8 @@ static const struct setting settings[] = {
     {"workload.reads", SETTING_UNSIGNED, AT(read_percent), 0, 100},
     {"workload.depth", SETTING_UNSIGNED, AT(depth), 1, LOAD_DEPTH_MAX},
     {"workload.keys", SETTING_COUNT, AT(key_count), 1, 1 << 20},
+    {"workload.logs", SETTING_COUNT, AT(log_count), 0, 1 << 20},
+    {"workload.tags", SETTING_COUNT, AT(tag_count), 1, LOAD_TAG_COUNT_MAX},
     {"workload.value", SETTING_BYTES, AT(value_bytes), 1, AREG_OBJECT_BYTES_MAX},
     {"workload.dist", SETTING_TEXT, AT(distribution), 0, 0},
     {"workload.rate", SETTING_COUNT, AT(rate_hz), 0, 10000000},
@@ -122,6 +124,7 @@ void settings_defaults(struct trial *trial)
         .max_age_ns = SECOND,
         .depth = 1,
         .key_count = 64,
+        .tag_count = 1,
         .value_bytes = 64 << 10,
         .processing_ns = STUDY_PROCESSING_NS,
         .distribution = "uniform",
@@ -354,6 +357,18 @@ static enum areg_error validate_objects(const struct trial *trial, char why[WHY_
     return AREG_OK;
 }
 
+static enum areg_error settle_logs(struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    if (trial->log_count == 0)
+        return trial->tag_count > 1 ? why_fail(why, AREG_EINVAL, "workload.tags needs workload.logs") : AREG_OK;
+    trial->key_count = trial->log_count;
+    if (trial->backend != EXPERIMENT_LOCAL || trial_pool_kind(trial) == POOL_PLAIN || trial_has_objects(trial))
+        return why_fail(why, AREG_EINVAL, "logs need backend = \"local\" and cluster.pool = \"transactional\"");
+    if (trial->is_updating || trial->is_transferring || trial->functions[0] || strcmp(trial->cache, "none") != 0)
+        return why_fail(why, AREG_EINVAL, "logs have no workload.updates, transfers, functions or cache");
+    return AREG_OK;
+}
+
 static enum areg_error validate_cache(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     static const char *const names[] = {"none", "checked", "age", "session", NULL};
@@ -452,8 +467,7 @@ static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEX
                         "there are %u readers, writers and mixed clients together; 1 to %d are needed", client_count,
                         LOAD_CLIENT_COUNT_MAX);
     if (key_choice_parse(trial->distribution, trial->key_count, &keys) != AREG_OK)
-        return why_fail(why, AREG_EINVAL,
-                        "workload.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"",
+        return why_fail(why, AREG_EINVAL, "workload.dist must be uniform, in-turn or " KEY_ZIPF_FORM ", not \"%s\"",
                         trial->distribution);
     return validate_functions(trial, why);
 }
@@ -513,6 +527,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     enum areg_error error = validate_pool(trial, why);
     if (!error)
         error = validate_objects(trial, why);
+    if (!error)
+        error = settle_logs(trial, why);
     if (!error)
         error = settle_shift(trial, why);
     if (!error)

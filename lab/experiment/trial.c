@@ -36,6 +36,7 @@ struct load_options trial_load_options(const struct trial *trial)
         .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
         .pool = "",
         .has_objects = trial_has_objects(trial),
+        .tag_count = trial->log_count > 0 ? trial->tag_count : 0,
         .owns_cluster = true,
         .reader_count = trial->reader_count,
         .writer_count = trial->writer_count,

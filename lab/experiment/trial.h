@@ -69,6 +69,8 @@ struct trial {
     bool hides_due;       /* hosts are not told that deadline, so it is only measured */
     unsigned depth;
     uint64_t key_count;
+    uint64_t log_count; /* above 0: the keys are so many logs */
+    uint64_t tag_count; /* of their records */
     size_t value_bytes;
     char distribution[TRIAL_NAME_BYTES]; /* as for --dist */
     uint64_t rate_hz;                    /* 0: closed loop */

@@ -350,7 +350,8 @@ static double sum_kind(const struct trial *trial, const struct load_counters cou
                        struct measurement *result)
 {
     const bool is_read = kind == LOAD_READ || kind == LOAD_MULTI_READ;
-    const bool is_single = kind <= LOAD_WRITE && !trial->functions[0] && !trial_has_objects(trial);
+    const struct load_options options = trial_load_options(trial);
+    const bool is_single = kind <= LOAD_WRITE && !options.runs_functions && !load_uses_calls(&options);
     const unsigned own = 1u << (is_read ? DUTY_READ : DUTY_WRITE) | 1u << DUTY_MIXED;
     unsigned kind_count = 0;
     for (enum load_kind other = LOAD_READ; other < LOAD_KIND_COUNT; other++)
@@ -394,12 +395,13 @@ static enum areg_error sum_counters(struct local_trial *run)
     return error;
 }
 
-/* The bytes of one value for each key of each group. */
+/* The bytes of one value for each key of each group; NAN with logs, since they grow. */
 static double data_bytes_of(const struct local_trial *run)
 {
     double bytes = 0;
     for (unsigned i = 0; i < run->group_count; i++)
-        bytes += (double)run->trial[i].value_bytes * (double)run->trial[i].key_count;
+        bytes += run->trial[i].log_count > 0 ? (double)NAN
+                                             : (double)run->trial[i].value_bytes * (double)run->trial[i].key_count;
     return bytes;
 }
 
@@ -502,7 +504,7 @@ static enum areg_error measure(struct local_trial *run)
     result->stored_values_max = result->stored_values_rest = result->disk_values_rest = NAN;
     if (run->cluster && trial_has_objects(run->trial))
         trial_watch_collect(run->watch);
-    error = run->cluster ? await_rest(run) : AREG_OK;
+    error = run->cluster && !isnan(data_bytes_of(run)) ? await_rest(run) : AREG_OK;
     for (unsigned i = 1; i < run->group_count; i++)
         share_figures(result, &result[i]);
     return error;

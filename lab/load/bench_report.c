@@ -88,8 +88,8 @@ static struct costs costs_of(const struct bench_result *result)
     const double reads = (double)values[AREG_COUNT_READS];
     const double writes = (double)values[AREG_COUNT_WRITES];
     const struct load_tally *kinds = result->total.kinds;
-    /* The library counts operations on registers, and an object takes several. */
-    const double ops = result->options->has_objects
+    /* The library counts operations on registers. */
+    const double ops = load_uses_calls(result->options)
                            ? (double)(kinds[LOAD_READ].latency_ns.count + kinds[LOAD_WRITE].latency_ns.count)
                            : reads + writes;
     return (struct costs){
@@ -215,8 +215,13 @@ static void print_load(const struct bench_result *result, FILE *to)
     if (options->pool && options->pool[0])
         fprintf(to, "pool %s, ", options->pool);
     fprintf(to, "mix %s, %" PRIu64 " %s (%s) of ", result->mix, options->keys.key_count,
-            options->has_objects ? "objects" : "keys", result->distribution);
+            options->has_objects     ? "objects"
+            : options->tag_count > 0 ? "logs"
+                                     : "keys",
+            result->distribution);
     print_value_bytes(options, to);
+    if (options->tag_count > 0)
+        fprintf(to, " a record, %" PRIu64 " tag%s", options->tag_count, options->tag_count == 1 ? "" : "s");
     fprintf(to, ", ");
     if (options->reader_count)
         fprintf(to, "%u readers + ", options->reader_count);
@@ -282,22 +287,22 @@ void bench_report_text(const struct bench_result *result, FILE *to)
     if (result->options->is_transacting)
         fprintf(to, "  conflicts made txn repeat %" PRIu64 " times, and multi %" PRIu64 " times\n",
                 result->total.kinds[LOAD_TRANSFER].conflict_count, result->total.kinds[LOAD_MULTI_READ].conflict_count);
-    const bool has_objects = result->options->has_objects;
-    if (has_objects && result->total.bytes_read > 0)
+    const bool uses_calls = load_uses_calls(result->options);
+    if (uses_calls && result->total.bytes_read > 0)
         fprintf(to, "  a read took %.2f values received\n", costs.values_received_per_read);
-    if (has_objects && result->total.bytes_written > 0)
+    if (uses_calls && result->total.bytes_written > 0)
         fprintf(to, "  a write took %.2f values sent\n", costs.values_sent_per_write);
-    if (!has_objects && result->counters.values[AREG_COUNT_READS])
+    if (!uses_calls && result->counters.values[AREG_COUNT_READS])
         fprintf(to, "  a read took %.2f rounds and %.2f values received\n", costs.read_rounds,
                 costs.values_received_per_read);
-    if (!has_objects && result->counters.values[AREG_COUNT_WRITES])
+    if (!uses_calls && result->counters.values[AREG_COUNT_WRITES])
         fprintf(to, "  a write took %.2f rounds and %.2f values sent\n", costs.write_rounds,
                 costs.values_sent_per_write);
     fprintf(to, "  an operation took %.1f packets and %.0f bytes of headers, %.0f us of CPU here", costs.packets_per_op,
             costs.overhead_bytes_per_op, costs.client_cpu_us_per_op);
     if (result->has_hosts_cpu)
         fprintf(to, " and %.0f us at the hosts", costs.hosts_cpu_us_per_op);
-    if (!result->options->is_transacting && !has_objects &&
+    if (!result->options->is_transacting && !uses_calls &&
         result->options->sessions == LOAD_NO_SESSIONS) /* These do not report their configuration. */
         fprintf(to, "; the last configuration was c%" PRIu32, result->total.configuration);
     fputc('\n', to);
@@ -386,6 +391,8 @@ void bench_report_json(const struct bench_result *result, FILE *to)
     struct json_writer json = json_begin_document(to);
     json_string(&json, "mix", result->mix);
     json_uint(&json, "keys", options->keys.key_count);
+    if (options->tag_count > 0)
+        json_uint(&json, "tags", options->tag_count);
     json_string(&json, "dist", result->distribution);
     json_uint(&json, "value_bytes", options->value_bytes_max);
     json_uint(&json, "value_bytes_min", options->value_bytes_min);

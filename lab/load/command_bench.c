@@ -22,7 +22,9 @@ struct bench_flags {
     struct cluster_flags cluster;
     const char *dir;
     const char *mix;
-    uint64_t key_count;
+    uint64_t key_count; /* 0: not given, like the next two */
+    uint64_t log_count;
+    uint64_t tag_count;
     uint64_t directory_count;
     const char *prefix;
     const char *value;
@@ -350,6 +352,20 @@ static int settle_cache(const struct bench_flags *bench, struct load_options *op
     return EXIT_CODE_OK;
 }
 
+static int settle_logs(const struct bench_flags *bench, struct load_options *options)
+{
+    if (bench->log_count == 0)
+        return bench->tag_count > 0 ? program_fail_usage("--tags needs --logs") : EXIT_CODE_OK;
+    if (bench->key_count > 0)
+        return program_fail_usage("give either --keys or --logs, not both");
+    if (options->is_updating || options->is_transacting || bench->cache)
+        return program_fail_usage("logs have no updates, transactions or cache: use the mix a, b, c, d or w, "
+                                  "without --cache");
+    options->tag_count = bench->tag_count > 0 ? bench->tag_count : 1;
+    options->fills_first = !bench->fills_not; /* This also shows at once whether the pool can have logs. */
+    return EXIT_CODE_OK;
+}
+
 /* Validate the flags and convert them to load options. Prints any error, and returns an exit code. */
 static int settle(const struct bench_flags *bench, const struct mix *mix, const char *distribution,
                   struct load_options *options)
@@ -372,6 +388,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         .due_ns = bench->due_ns,
     };
     const unsigned client_count = load_client_count(options);
+    const uint64_t key_count = bench->log_count > 0 ? bench->log_count : bench->key_count > 0 ? bench->key_count : 1000;
     const bool reads = bench->reader_count > 0 || (bench->client_count > 0 && mix->read_percent > 0);
     options->fills_first = !bench->fills_not && (reads || mix->is_updating || mix->is_transacting);
     if (client_count < 1 || client_count > LOAD_CLIENT_COUNT_MAX)
@@ -379,9 +396,9 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
                                   LOAD_CLIENT_COUNT_MAX);
     if (bench->is_closed && bench->rate_hz > 0)
         return program_fail_usage("give either --closed or --rate, not both");
-    if (key_choice_parse(distribution, bench->key_count, &options->keys) != AREG_OK)
-        return program_fail_usage(
-            "--dist must be uniform, in-turn, latest or zipf:THETA with 0 < THETA < 1, not \"%s\"", distribution);
+    if (key_choice_parse(distribution, key_count, &options->keys) != AREG_OK)
+        return program_fail_usage("--dist must be uniform, in-turn, latest or " KEY_ZIPF_FORM ", not \"%s\"",
+                                  distribution);
     if (!parse_value(bench->value, options))
         return program_fail_usage(
             "--value must be a size up to 16MiB (objects: 5TiB), or a range like \"4KiB..1MiB\", not \"%s\"",
@@ -390,7 +407,9 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         options->duration_ns = UINT64_C(10000000000);
     if (strlen(bench->prefix) > LOAD_PREFIX_BYTES_MAX)
         return program_fail_usage("--prefix may have up to %d bytes", LOAD_PREFIX_BYTES_MAX);
-    if (mix->is_transacting && (bench->key_count < 2 || options->value_bytes_min < LOAD_ACCOUNT_BYTES))
+    if (settle_logs(bench, options) != EXIT_CODE_OK)
+        return EXIT_CODE_USAGE;
+    if (mix->is_transacting && (key_count < 2 || options->value_bytes_min < LOAD_ACCOUNT_BYTES))
         return program_fail_usage("a transfer needs at least 2 keys (--keys), and values of at least %d B (--value)",
                                   LOAD_ACCOUNT_BYTES);
     if (mix->is_transacting && options->value_bytes_max > AREG_TXN_BYTES_MAX / 4)
@@ -413,6 +432,8 @@ static int settle_objects(const struct bench_flags *bench, struct load_options *
         return program_fail(error, "--value must be a size up to 16MiB, except for objects; %s", why);
     if (options->has_objects && (options->is_updating || options->is_transacting))
         return program_fail_usage("an object pool has neither updates nor transactions: use the mix a, b, c, d or w");
+    if (options->has_objects && options->tag_count > 0)
+        return program_fail_usage("an object pool has no logs: choose a transactional pool with --pool");
     if (options->has_objects && bench->cache)
         return program_fail_usage("objects are not cached: leave out --cache and --max-age");
     return EXIT_CODE_OK;
@@ -468,7 +489,6 @@ static enum exit_code run_bench(struct call *call)
 {
     struct bench_flags bench = {
         .mix = "a",
-        .key_count = 1000,
         .prefix = "",
         .value = "4KiB",
         .client_count = 4,
@@ -489,6 +509,9 @@ static enum exit_code run_bench(struct call *call)
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",
          "a: 50 % reads, b: 95 %, c: 100 %, d: latest, f: updates, t: transactions, w: writes (default: a)", 0, 0},
         {"keys", 0, FLAG_COUNT, &bench.key_count, "N", "registers or objects (default: 1000)", 1, LOAD_KEY_COUNT_MAX},
+        {"logs", 0, FLAG_COUNT, &bench.log_count, "N", "use N logs in place of registers", 1, LOAD_KEY_COUNT_MAX},
+        {"tags", 0, FLAG_COUNT, &bench.tag_count, "N", "give each record one of N tags (default: 1)", 1,
+         LOAD_TAG_COUNT_MAX},
         {"prefix", 0, FLAG_TEXT, &bench.prefix, "TEXT", "prefix of their keys (default: none)", 0, 0},
         {"dirs", 0, FLAG_COUNT, &bench.directory_count, "N", "put the keys under PREFIXd0/, PREFIXd1/, ... in turn", 1,
          LOAD_KEY_COUNT_MAX},
@@ -533,20 +556,24 @@ const struct command command_bench = {
     .name = "bench",
     .summary = "measure throughput and latency under a load",
     .synopsis = "bench [FLAG...]",
-    .text = "Run a load against a cluster and report throughput and latency. The load uses only the keys\n"
-            "PREFIXk0" LOAD_KEY_SUFFIX ", PREFIXk1" LOAD_KEY_SUFFIX " and so on, and leaves them in the cluster.\n\n"
-            "Closed loop: a client starts an operation when an earlier one has ended. A cluster that stalls gets\n"
-            "fewer operations, so a stall delays only as many as there are clients. Open loop (--rate): operations\n"
-            "are due at fixed times, and their latency counts from then on, even if they start later; those that\n"
-            "have not started by the end count as failed.\n\n"
-            "Mix d is b on the latest keys. Mix f is half reads, half updates. Mix t is half transfers between\n"
-            "two keys (txn), half reads of four keys (multi), and needs a transactional pool.\n\n"
-            "In an object pool, reads and writes stream whole objects of any size.\n\n"
-            "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"
-            "operations in progress, a second signal at once. On a terminal, progress is shown each second.",
+    .text =
+        "Run a load against a cluster and report throughput and latency. The load uses only the keys\n"
+        "PREFIXk0" LOAD_KEY_SUFFIX ", PREFIXk1" LOAD_KEY_SUFFIX " and so on, and leaves them in the cluster.\n\n"
+        "Closed loop: a client starts an operation when an earlier one has ended. A cluster that stalls gets\n"
+        "fewer operations, so a stall delays only as many as there are clients. Open loop (--rate): operations\n"
+        "are due at fixed times, and their latency counts from then on, even if they start later; those that\n"
+        "have not started by the end count as failed.\n\n"
+        "Mix d is b on the latest keys. Mix f is half reads, half updates. Mix t is half transfers between\n"
+        "two keys (txn), half reads of four keys (multi), and needs a transactional pool.\n\n"
+        "In an object pool, reads and writes stream whole objects of any size.\n\n"
+        "With --logs, a write appends a record, and a read finds the newest record with a tag. The logs are\n"
+        "PREFIXlog0" LOAD_KEY_SUFFIX " and so on, need a transactional pool, and first get one record for each tag.\n\n"
+        "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"
+        "operations in progress, a second signal at once. On a terminal, progress is shown each second.",
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"
                 "  areg-lab bench --mix a --rate 500 --depth 64 --run 10s --csv load.csv\n"
                 "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n"
+                "  areg-lab bench --mix a --logs 16 --tags 8 --value 1KiB\n"
                 "  areg-lab bench --pool objects --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
     .timeout_ms = 5000,
     .run = run_bench,

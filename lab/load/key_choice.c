@@ -6,16 +6,21 @@
 
 /* The skew of "latest", as in YCSB. */
 static const double LATEST_THETA = 0.99;
+/* With this skew, the first key already gets 99.9 % of the operations. */
+static const double THETA_MAX = 10;
 
-static void prepare_zipf(struct key_choice *choice, double theta)
+/* The integral of x^-theta from 1 to x. expm1() keeps it precise when theta is near 1. */
+static double area_to(double theta, double x)
 {
-    const uint64_t key_count = choice->key_count;
-    for (uint64_t i = 1; i <= key_count; i++)
-        choice->zeta += 1 / pow((double)i, theta);
-    const double zeta_of_2 = 1 + pow(0.5, theta);
-    choice->theta = theta;
-    choice->alpha = 1 / (1 - theta);
-    choice->eta = key_count > 2 ? (1 - pow(2.0 / (double)key_count, 1 - theta)) / (1 - zeta_of_2 / choice->zeta) : 0;
+    const double power = 1 - theta;
+    return power == 0 ? log(x) : expm1(power * log(x)) / power;
+}
+
+/* The inverse of area_to(). */
+static double end_of_area(double theta, double area)
+{
+    const double power = 1 - theta;
+    return exp(power == 0 ? area : log1p(fmax(power * area, -1)) / power);
 }
 
 enum areg_error key_choice_parse(const char *text, uint64_t key_count, struct key_choice *choice)
@@ -37,27 +42,31 @@ enum areg_error key_choice_parse(const char *text, uint64_t key_count, struct ke
             return AREG_EINVAL;
         char *end;
         theta = strtod(text + strlen(zipf), &end);
-        if (*end || end == text + strlen(zipf) || !(theta > 0 && theta < 1))
+        if (*end || end == text + strlen(zipf) || !(theta > 0 && theta <= THETA_MAX))
             return AREG_EINVAL;
         choice->kind = KEY_ZIPF;
     }
-    prepare_zipf(choice, theta);
+    choice->theta = theta;
+    choice->area_min = area_to(theta, 1.5) - 1;
+    choice->area_max = area_to(theta, (double)key_count + 0.5);
     return AREG_OK;
 }
 
+/*
+ * Rejection-inversion (Hörmann and Derflinger, 1996). Rank r has the area under the curve from r - 0.5 to r + 0.5,
+ * which is a little more than its weight r^-theta. A draw that falls into the excess is repeated.
+ */
 static uint64_t next_rank(const struct key_choice *choice, struct random_source *random)
 {
     enum { FRACTION_BITS = 53 };
-    const double fraction =
-        (double)(random_next(random) >> (64 - FRACTION_BITS)) / (double)(UINT64_C(1) << FRACTION_BITS);
-    const double scaled = fraction * choice->zeta;
-    if (scaled < 1 || choice->key_count == 1)
-        return 0;
-    if (scaled < 1 + pow(0.5, choice->theta) || choice->key_count == 2)
-        return 1;
-    const uint64_t rank =
-        (uint64_t)((double)choice->key_count * pow(choice->eta * fraction - choice->eta + 1, choice->alpha));
-    return rank < choice->key_count ? rank : choice->key_count - 1;
+    for (;;) {
+        const double fraction =
+            (double)(random_next(random) >> (64 - FRACTION_BITS)) / (double)(UINT64_C(1) << FRACTION_BITS);
+        const double area = choice->area_min + fraction * (choice->area_max - choice->area_min);
+        const double rank = fmin(fmax(round(end_of_area(choice->theta, area)), 1), (double)choice->key_count);
+        if (area >= area_to(choice->theta, rank + 0.5) - pow(rank, -choice->theta))
+            return (uint64_t)rank - 1;
+    }
 }
 
 uint64_t key_choice_next(const struct key_choice *choice, uint64_t turn, struct random_source *random)

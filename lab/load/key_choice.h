@@ -13,15 +13,15 @@ enum key_choice_kind { KEY_UNIFORM, KEY_IN_TURN, KEY_ZIPF, KEY_LATEST };
 struct key_choice {
     enum key_choice_kind kind;
     uint64_t key_count;
-    /* Of the Zipf distribution [Gray et al., "Quickly generating billion-record synthetic databases"]. */
+    /* Of the Zipf distribution: the exponent, and the range from which next_rank() draws. */
     double theta;
-    double alpha;
-    double zeta;
-    double eta;
+    double area_min;
+    double area_max;
 };
 
-/** "uniform", "in-turn", "zipf:THETA" with 0 < THETA < 1, or "latest"; key_count >= 1. AREG_EINVAL for anything else.
- */
+#define KEY_ZIPF_FORM "zipf:THETA with 0 < THETA <= 10"
+
+/** "uniform", "in-turn", "latest", or KEY_ZIPF_FORM; key_count >= 1. AREG_EINVAL for anything else. */
 enum areg_error key_choice_parse(const char *text, uint64_t key_count, struct key_choice *choice) MUST_USE;
 /**
  * Choose a key index below `key_count`; with KEY_ZIPF, 0 is the most frequent. `turn` counts the earlier choices. With

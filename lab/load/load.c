@@ -40,6 +40,11 @@ const char *load_kind_name(enum load_kind kind)
     return names[kind];
 }
 
+bool load_uses_calls(const struct load_options *options)
+{
+    return options->has_objects || options->tag_count > 0;
+}
+
 unsigned load_client_count(const struct load_options *options)
 {
     return options->reader_count + options->writer_count + options->mixed_count;

@@ -21,6 +21,7 @@ enum {
     LOAD_CLIENT_COUNT_MAX = 256, /* threads */
     LOAD_DEPTH_MAX = 1024,
     LOAD_KEY_COUNT_MAX = 100 << 20,
+    LOAD_TAG_COUNT_MAX = 1 << 16,
     LOAD_WHY_BYTES = 512,
     LOAD_PREFIX_BYTES_MAX = 100,
     LOAD_STAMP_BYTES = 8,               /* shorter values may not be unique */
@@ -58,6 +59,7 @@ struct load_options {
     const char *pool; /* as for areg_use_pool(), but NULL leaves it to AREG_POOL */
     bool has_objects; /* the pool is an object pool: only reads and writes, of any size, and without a cache */
     struct key_choice keys;
+    uint64_t tag_count;       /* above 0: the keys are logs, whose records have one of so many tags (load_logs.c) */
     uint64_t directory_count; /* the keys lie in d0/, d1/, ... in turn; 0: in none */
     const char *prefix;       /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
     bool owns_cluster;        /* there are no users, so keys go without LOAD_KEY_SUFFIX */
@@ -159,6 +161,8 @@ void load_tally_add(struct load_tally *total, const struct load_tally *tally);
 void load_window_add(struct load_window *total, const struct load_window *window);
 /** "read", "write", "update", "txn", "multi". */
 const char *load_kind_name(enum load_kind kind);
+/** Whether an operation is a call on an object or a log, which may read and write several registers. */
+bool load_uses_calls(const struct load_options *options);
 /** Readers, writers and mixed clients together: 1 to LOAD_CLIENT_COUNT_MAX. */
 unsigned load_client_count(const struct load_options *options);
 /** Sum the counters of all handles. Call it only between filling and load_begin(), or after all clients have ended. */

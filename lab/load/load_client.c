@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 #include <inttypes.h>
@@ -170,7 +171,7 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
     struct history_op op = {
         .kind = slot->op == AREG_GET ? HISTORY_READ : HISTORY_WRITE,
         .status = status,
-        .has_value = slot->op == AREG_PUT || result->value || (is_object && !result->error),
+        .has_value = slot->op == AREG_PUT || !result->error,
         .value_hash = result->value ? hash_value(result->value) : slot->value_hash,
         /* A failed operation has no tag, and a write of unknown outcome may not have chosen one yet. */
         .has_version = (status == HISTORY_OK && !is_object) || (status == HISTORY_INFO && result->tag.z > 0),
@@ -362,10 +363,15 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
 void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
 {
     char directory[24] = "";
+    char tag[12] = "";
+    if (options->tag_count > 0) {
+        snprintf(tag, sizeof tag, "#%u", (unsigned)(key_index / options->keys.key_count + 1));
+        key_index %= options->keys.key_count;
+    }
     if (options->directory_count > 0)
         snprintf(directory, sizeof directory, "d%" PRIu64 "/", key_index % options->directory_count);
-    snprintf(key, LOAD_KEY_BYTES, "%s%sk%" PRIu64 "%s", options->prefix, directory, key_index,
-             options->owns_cluster ? "" : LOAD_KEY_SUFFIX);
+    snprintf(key, LOAD_KEY_BYTES, "%s%s%s%" PRIu64 "%s%s", options->prefix, directory, tag[0] ? "log" : "k", key_index,
+             options->owns_cluster ? "" : LOAD_KEY_SUFFIX, tag);
 }
 
 /* Prepare an operation on a key in a free slot, as the batch's next request; false without memory. `due_ns` is 0 if it
@@ -431,6 +437,11 @@ static void submit(struct load_client *client, unsigned batch_count)
             load_object_begin(client->requests[i].arg);
         return;
     }
+    if (client->shared->options.tag_count > 0) {
+        for (unsigned i = 0; i < batch_count; i++)
+            load_log_begin(&client->requests[i]);
+        return;
+    }
     const enum areg_error error = areg_submit(client->handle, client->requests, batch_count, NULL);
     for (unsigned i = 0; i < batch_count; i++) {
         areg_value_free(client->requests[i].value);
@@ -456,6 +467,8 @@ static void run_handle(struct load_client *client, uint32_t wait_ms)
 {
     if (client->shared->options.has_objects)
         load_objects_run(client, wait_ms);
+    else if (client->shared->options.tag_count > 0)
+        load_logs_run(client, wait_ms);
     else if (client->shared->options.is_transacting && !client->is_filling)
         load_txn_run(client, wait_ms);
     else
@@ -465,14 +478,14 @@ static void run_handle(struct load_client *client, uint32_t wait_ms)
 void load_client_fill(struct load_client *client)
 {
     const struct load_options *options = &client->shared->options;
+    const uint64_t key_count = options->keys.key_count * u64_max(options->tag_count, 1);
     client->is_filling = true;
     uint64_t key_index = client->index;
     bool goes_on = true;
     while (goes_on || client->free_count < options->depth) {
         unsigned batch_count = 0;
-        goes_on =
-            key_index < options->keys.key_count && !client->fill_error && !atomic_load(&client->shared->is_stopped);
-        while (goes_on && client->free_count > 0 && key_index < options->keys.key_count) {
+        goes_on = key_index < key_count && !client->fill_error && !atomic_load(&client->shared->is_stopped);
+        while (goes_on && client->free_count > 0 && key_index < key_count) {
             if (!prepare(client, batch_count, LOAD_WRITE, key_index, 0)) {
                 client->fill_error = AREG_ENOMEM;
                 snprintf(client->fill_detail, sizeof client->fill_detail, "out of memory");
@@ -567,6 +580,14 @@ static uint64_t choose_key(struct load_client *client, enum load_kind kind)
     if (kind == LOAD_READ || kind == LOAD_MULTI_READ)
         return key_choice_next(keys, atomic_load(&shared->write_turn), &client->random);
     return atomic_fetch_add(&shared->write_turn, 1) % keys->key_count;
+}
+
+/* With logs, the index of a key includes a tag. All tags are equally likely. */
+static uint64_t choose_key_and_tag(struct load_client *client, enum load_kind kind)
+{
+    const struct load_options *options = &client->shared->options;
+    const uint64_t tag_index = options->tag_count > 0 ? random_below(&client->random, options->tag_count) : 0;
+    return choose_key(client, kind) + tag_index * options->keys.key_count;
 }
 
 /* A key that is chosen twice is replaced by the next one. */
@@ -667,7 +688,7 @@ static void run(struct load_client *client)
             const enum load_kind kind = choose_kind(client);
             if (options->is_transacting)
                 begin_txn(client, kind, is_open ? due_ns : 0);
-            else if (prepare(client, batch_count, kind, choose_key(client, kind), is_open ? due_ns : 0))
+            else if (prepare(client, batch_count, kind, choose_key_and_tag(client, kind), is_open ? due_ns : 0))
                 batch_count = submit_if_large(client, batch_count + 1);
             else
                 break;

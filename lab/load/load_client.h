@@ -17,7 +17,7 @@
 enum {
     /* The random block from which values are built. It fits the L1 cache. */
     NOISE_WORD_COUNT = 2048,
-    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 48 + sizeof LOAD_KEY_SUFFIX,
+    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 64 + sizeof LOAD_KEY_SUFFIX,
     LOAD_TXN_KEYS_MAX = 4, /* those of a LOAD_MULTI_READ */
     LOAD_CHAIN_FUNCTION_COUNT = 3,
     LOAD_CHAIN_OP_COUNT = 2 * LOAD_CHAIN_FUNCTION_COUNT,
@@ -118,6 +118,7 @@ void load_client_probe_txn(struct load_client *client);
 /** Read and write until the load ends, then wait for the outstanding operations. */
 void load_client_run(struct load_client *client);
 
+/** With logs, each pair of a log and a tag has an index, and its key is the log's name, "#" and the tag. */
 void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES]);
 void load_client_write_noise(const struct load_client *client, uint64_t stamp, uint8_t *to, size_t bytes);
 /** A unique value of a size that the options allow; NULL if out of memory. */
@@ -138,6 +139,11 @@ void load_txn_run(struct load_client *client, uint32_t wait_ms);
 void load_object_begin(struct load_slot *slot);
 /** Like areg_run(), for a load of objects. */
 void load_objects_run(struct load_client *client, uint32_t wait_ms);
+
+/** Begin a prepared read or write as a call on a log. It ends with load_slot_complete(). */
+void load_log_begin(const struct areg_request *request);
+/** Like areg_run(), for a load of logs. */
+void load_logs_run(struct load_client *client, uint32_t wait_ms);
 
 /** Run and count one request of two functions on different keys. It blocks. */
 void load_functions_run_request(struct load_client *client, const uint64_t keys[LOAD_REQUEST_KEY_COUNT]);

@@ -192,10 +192,19 @@ void running_print_prefix(const struct trial *trial, char prefix[RUNNING_PREFIX_
              checksum_value(slice_borrow(place, strlen(place))));
 }
 
+/* Each key follows its size, since the keys of a log's parts contain a zero byte. */
 static bool note_key(const void *key, size_t key_bytes, struct areg_tag tag, void *keys)
 {
     (void)tag;
-    return fprintf(keys, "%.*s%c", (int)key_bytes, (const char *)key, 0) > 0;
+    return fwrite(&key_bytes, sizeof key_bytes, 1, keys) == 1 && fwrite(key, key_bytes, 1, keys) == 1;
+}
+
+static struct areg_key take_key(const char **at)
+{
+    struct areg_key key = {.key = *at + sizeof key.key_bytes};
+    memcpy(&key.key_bytes, *at, sizeof key.key_bytes);
+    *at += sizeof key.key_bytes + key.key_bytes;
+    return key;
 }
 
 static bool note_object(const struct areg_object_info *info, void *keys)
@@ -208,24 +217,27 @@ static enum areg_error delete_objects(struct areg_client *handle, const char *ke
 {
     const struct areg_object_options now = {.flags = AREG_OBJECT_NOW};
     enum areg_error error = AREG_OK;
-    for (const char *key = keys; !error && key < keys + keys_bytes; key += strlen(key) + 1) {
-        error = areg_object_delete(handle, key, strlen(key), NULL);
+    for (const char *at = keys; !error && at < keys + keys_bytes;) {
+        const struct areg_key name = take_key(&at);
+        error = areg_object_delete(handle, name.key, name.key_bytes, NULL);
         if (!error)
-            error = areg_object_collect(handle, key, strlen(key), &now, NULL);
+            error = areg_object_collect(handle, name.key, name.key_bytes, &now, NULL);
     }
     return error;
 }
 
-/* `keys` has one NUL-terminated key after the other. */
+/* `keys` is what note_key() has written. */
 static enum areg_error delete_keys(struct areg_client *handle, const char *keys, size_t keys_bytes)
 {
     enum areg_error error = AREG_OK;
-    for (const char *key = keys; !error && key < keys + keys_bytes;) {
+    for (const char *at = keys; !error && at < keys + keys_bytes;) {
         struct areg_request requests[DELETE_BATCH];
         size_t count = 0;
-        for (; count < DELETE_BATCH && key < keys + keys_bytes; key += strlen(key) + 1)
+        while (count < DELETE_BATCH && at < keys + keys_bytes) {
+            const struct areg_key key = take_key(&at);
             requests[count++] =
-                (struct areg_request){.op = AREG_DEL, .key = key, .key_bytes = strlen(key), .done = AREG_KEEP};
+                (struct areg_request){.op = AREG_DEL, .key = key.key, .key_bytes = key.key_bytes, .done = AREG_KEEP};
+        }
         error = areg_submit(handle, requests, count, NULL);
         for (struct areg_result result; !error && count > 0 && areg_next(handle, AREG_FOREVER, &result); count--)
             error = result.error;

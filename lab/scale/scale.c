@@ -104,7 +104,7 @@ enum areg_error scale_validate(const struct scale_options *options, char why[WHY
     else if (options->delay_min_ns > options->delay_max_ns)
         problem = "delay_max is below delay";
     else if (key_choice_parse(options->distribution, options->key_count, &keys) != AREG_OK)
-        problem = "scale.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1";
+        problem = "scale.dist must be uniform, in-turn or " KEY_ZIPF_FORM;
     if (problem)
         return why_fail(why, AREG_EINVAL, "%s", problem);
     return validate_change(options, why);

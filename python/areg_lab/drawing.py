@@ -39,6 +39,7 @@ HATCHES = ("", "/////", "...", "xxxx", "\\\\\\\\\\", "-----", "++++", "oo")
 INK = "#111111"
 BOUND = {"color": INK, "linewidth": 0.9, "linestyle": (0, (4, 2))}
 ROUGH_BAR = {"facecolor": "white", "linestyle": ":", "linewidth": 1.1}
+FAILED = {"color": "#c00000", "linestyle": "none", "marker": "x", "markersize": 6.5, "markeredgewidth": 1.2}
 PNG_DOTS_PER_INCH = 300
 
 SETTINGS = {
@@ -126,6 +127,10 @@ class _Panel:
                  for point in points]  # fmt: skip
         return [[max(span[side], 0) / self.y.unit for span in spans] for side in range(2)]
 
+    def draw_failures(self, index: int, points: list[Point]) -> None:
+        if failed := [point for point in points if point.has_failed]:
+            self.axes.plot(*self.places(failed), gid=f"{self.name}-failed-{index}", clip_on=False, zorder=3, **FAILED)
+
     def draw_lines(self) -> None:
         for index, points in self.panel.series.items():
             xs, ys = self.places(points)
@@ -147,6 +152,8 @@ class _Panel:
             if rough := [point for point in points if point.is_rough]:
                 hollow = {**_line_style(index), "linestyle": "none", "markerfacecolor": "white", "markeredgewidth": 0.7}
                 self.axes.plot(*self.places(rough), gid=f"{self.name}-rough-{index}", **hollow)
+            # In a CDF, the failures belong to the whole line.
+            self.draw_failures(index, points[-1:] if self.figure.kind == "cdf" else points)
         bounds, is_common = list(self.panel.bounds.items()), self.panel.has_common_bound
         for index, points in bounds[:1] if is_common else bounds:
             # A bound ends with the marker of its series.
@@ -165,6 +172,7 @@ class _Panel:
                     bar.set(**ROUGH_BAR, edgecolor=COLOURS[index % 8])
             errors = self.errors(points)
             self.axes.errorbar(xs, ys, yerr=errors, fmt="none", ecolor=INK, elinewidth=0.8)
+            self.draw_failures(index, [point._replace(x=x) for point, x in zip(points, xs)])
             self.axes.grid(False, axis="x")
             texts = ["~" * point.is_rough + number_text(value) for point, value in zip(points, ys)]
             if max(map(len, texts)) * CHARACTER_INCHES * 0.75 < width * inches / len(self.figure.names):
@@ -210,6 +218,8 @@ def _legend_of(figure: Figure) -> list[Any]:
         label = "too few samples"
         handles.append(Patch(label=label, edgecolor=INK, **ROUGH_BAR) if is_bars else
                        Line2D([], [], label=label, color=INK, linestyle="none", marker="o", markerfacecolor="white"))
+    if figure.has_failed:
+        handles.append(Line2D([], [], label="failed operations", **FAILED))
     return handles
 
 

@@ -17,9 +17,11 @@ from .run import BOOTSTRAP_COUNT_MIN, DataError, Row, Run, Table, clean, median_
 
 GROUP_COUNT_MAX = 12  # series of a panel, and panels
 TABLES = {"cdf": "latencies", "timeline": "timeline"}  # other kinds of plots use points.csv
+FAILURES = ("failed", "unknown")  # the columns that count operations without success
 
-# Maps (panel, series, position on the axis) to the (repeat, value, bound) of each measurement.
-_Measured = Dict[Tuple[int, int, float], Set[Tuple[str, float, float]]]
+_Place = Tuple[int, int, float]  # panel, series, and position on the axis
+# The (repeat, value, bound) of each measurement.
+_Measured = Dict[_Place, Set[Tuple[str, float, float]]]
 
 
 class Point(NamedTuple):
@@ -30,6 +32,7 @@ class Point(NamedTuple):
     low: float = math.nan
     high: float = math.nan
     is_rough: bool = False  # a percentile of too few operations
+    has_failed: bool = False  # some of its operations have failed, or have an unknown outcome
 
 
 class Mark(NamedTuple):
@@ -73,8 +76,16 @@ class Figure:
     x_label: str = ""  # in place of the column's name
 
     @property
+    def points(self) -> list[Point]:
+        return [point for panel in self.panels for points in panel.series.values() for point in points]
+
+    @property
     def has_rough(self) -> bool:
-        return any(point.is_rough for panel in self.panels for points in panel.series.values() for point in points)
+        return any(point.is_rough for point in self.points)
+
+    @property
+    def has_failed(self) -> bool:
+        return any(point.has_failed for point in self.points)
 
 
 class _Groups:
@@ -142,6 +153,11 @@ def _base(row: Row, column: str) -> float:
     return number if abs(number) < 1e100 else math.nan
 
 
+def _count(row: Row, *columns: str) -> float:
+    """The sum of these cells; missing ones count as 0."""
+    return sum(number for column in columns if (number := number_of(row.get(column, ""))) > 0)
+
+
 def _window_s(table: Table) -> dict[str, float]:
     """The length of a timeline's windows, by point: the start of its second window."""
     lengths: dict[str, float] = {}
@@ -170,9 +186,11 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     key_column, value_column = (y, x) if kind == "cdf" else (x, y)
     names: dict[str, int] = {}
     measured: _Measured = {}
-    rough: set[tuple[int, int, float]] = set()
+    rough: set[_Place] = set()
+    failed: set[_Place] = set()
     window_s = _window_s(table)
     op_counts = {(row.get("point"), row.get("repeat"), row.get("op")): row.get("ops", "") for row in points}
+    failed_trials = {(row.get("point"), row.get("repeat"), row.get("op")) for row in points if _count(row, *FAILURES)}
     has_outage = False
     for number, row in enumerate(points if table is run.points else table.rows):
         point = row if table is run.points else point_of.get(tuple(row[name] for name in shared))
@@ -186,21 +204,29 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
         else:
             key = _base(row, key_column)
         if key >= 0:
-            group = measured.setdefault((panels.index(point), series.index(point), key), set())
+            place = panels.index(point), series.index(point), key
+            trial = row.get("point"), row.get("repeat"), row.get("op")
+            group = measured.setdefault(place, set())
             # A set, so that a value repeated in several rows of one trial counts once.
             group.add((row.get("repeat", str(number)), _base(row, value_column), _base(point, plot["bound"])))
             if kind == "timeline":
                 count = number_of(row.get("ops_per_s", "")) * window_s.get(row.get("point", ""), math.nan)
+                count += _count(row, "failed")
             else:
-                count = number_of(op_counts.get((row.get("point"), row.get("repeat"), row.get("op")), ""))
+                count = number_of(op_counts.get(trial, ""))
             if is_rough(key if kind == "cdf" else max(PERCENTILES.get(name, 0) for name in (x, y)) or 1, count):
-                rough.add((panels.index(point), series.index(point), key))
+                rough.add(place)
+            if trial in failed_trials if kind == "cdf" else _count(row, *FAILURES):
+                failed.add(place)
 
     title = clean(plot["title"]) or f"{quantity_of(y).label} against {quantity_of(x).label}"
     figure = Figure(kind, title[0].upper() + title[1:], "", x, y, plot["log_x"], plot["log_y"] and kind != "bars",
                     list(names), series.labels(), [Panel(title) for title in panels.labels()[:GROUP_COUNT_MAX]])
     figure.x_label = clean(plot.get("x_label", ""))
-    _add_points(figure, measured, rough)
+    _add_points(figure, measured, rough, failed)
+    if failed_count := sum(_count(row, *FAILURES) for row in points):
+        figure.note += f" {failed_count:,.0f} of {sum(_count(row, 'ops') for row in points):,.0f} operations failed"
+        figure.note += "; crosses show where." if figure.has_failed else "."
     if has_outage:
         figure.note += " Trials in which no operation succeeded are left out."
     if len(panels.first) > GROUP_COUNT_MAX:
@@ -211,11 +237,12 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     return figure
 
 
-def _add_points(figure: Figure, measured: _Measured, rough: set[tuple[int, int, float]]) -> None:
+def _add_points(figure: Figure, measured: _Measured, rough: set[_Place], failed: set[_Place]) -> None:
     """Reduce repeats to medians and intervals, and describe the method in the figure's note."""
     is_cdf = figure.kind == "cdf"
     counts, hidden_count = set(), 0
-    for (panel_index, series, key), values in sorted(measured.items()):
+    for place, values in sorted(measured.items()):
+        panel_index, series, key = place
         sample = [value for _, value, _ in values if not math.isnan(value)]
         limits = [bound for _, _, bound in values if not math.isnan(bound)]
         low, middle, high = median_interval(sample) if sample else (math.nan, math.nan, math.nan)
@@ -228,7 +255,7 @@ def _add_points(figure: Figure, measured: _Measured, rough: set[tuple[int, int, 
         panel = figure.panels[panel_index]
         counts.add(len(sample))
         whole = Point(x, y, low, high) if len(sample) > 1 else Point(x, y)
-        panel.series.setdefault(series, []).append(whole._replace(is_rough=(panel_index, series, key) in rough))
+        panel.series.setdefault(series, []).append(whole._replace(is_rough=place in rough, has_failed=place in failed))
         if limits:
             limit = median_range(limits).middle
             panel.bounds.setdefault(series, []).append(Point(limit, key) if is_cdf else Point(key, limit))

@@ -72,7 +72,7 @@ PHRASES = {
     "value_bytes": "{}", "bandwidth_bytes_per_s": "{}", "hosts": "{} hosts", "readers": "{} readers",
     "writers": "{} writers", "mixed": "{} clients", "keys": "{} keys", "rate_hz": "{} a second", "depth": "depth {}",
     "delay_min_us": "delay at least {}", "delay_max_us": "delay {}", "n": "n = {}", "k": "k = {}",
-    "crashes": "{} % crash", "reads": "{} % reads",
+    "crashes": "{} % crash", "reads": "{} % reads", "logs": "{} logs", "tags": "{} tags",
 }  # fmt: skip
 
 # Words for the values of switches and choices.

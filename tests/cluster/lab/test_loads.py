@@ -1,6 +1,7 @@
 """Caches, deadlines and other features in the loads of areg-lab, and the targets of experiments."""
 
 import csv
+import json
 import os
 import unittest
 import unittest.mock
@@ -57,6 +58,31 @@ class Bench(unittest.TestCase):
                                    "20ms")["write"]
         self.assertLess(write["on_time_share"] * write["ops"], 25000)
         self.assertLess(round(write["on_time_share"] * write["ops"]), write["ok"])
+
+    def test_a_load_of_logs_counts_each_record_and_reads_the_newest_with_a_tag(self):
+        cluster = self.enterContext(harness.Cluster(1, "repl:1", "loads-logs", sync="none", transactional=True))
+        history = cluster.dir / "logs.jsonl"
+        result = cluster.bench("--logs", 2, "--tags", 3, "--value", "100..8KiB", "--clients", 2, "--depth", 2, "--ops",
+                               200, "--history", history)
+        self.assertEqual((result["read"]["ok"] + result["write"]["ok"], result["read"]["not_found"]), (200, 0))
+        records = set()
+        for name in "log0.areg-bench", "log1.areg-bench":
+            lines = harness.must(cluster.areg("log", "read", name, "--json")).stdout
+            records |= {(f"{name}#{tag}", record["position"])
+                        for record in json.loads(lines)["records"] for tag in record["tags"]}
+        self.assertEqual(len(records), 2 * 3 + result["write"]["ok"])
+        self.assertEqual({(op["key"], op["version"][0]) for op in harness.read_history(history)}, records)
+        self.assertTrue(cluster.check(history, flags=["--expect-no-failures"])["linearizable"])
+        empty = cluster.bench("--logs", 1, "--prefix", "new/", "--mix", "c", "--no-fill", "--ops", 3)
+        self.assertEqual(empty["read"]["not_found"], 3)
+
+    def test_what_logs_cannot_do_is_refused(self):
+        for flags, said in ((("--tags", 2), b"needs --logs"), (("--logs", 1, "--keys", 1), b"not both"),
+                            (("--logs", 1, "--mix", "t"), b"logs have no"),
+                            (("--logs", 1, "--mix", "w"), b"not transactional")):
+            result = self.lab(*flags)
+            self.assertEqual(result.returncode, 2, result)
+            self.assertIn(said, result.stderr)
 
     def test_what_sessions_cannot_do_is_refused(self):
         session = ("--cache", "1MiB", "--max-age", "1s")
@@ -122,6 +148,8 @@ class Experiments(unittest.TestCase):
             ('groups : { a : { cache = "session"; }; };', 'needs workload.functions = "chains"'),
             ('groups : { a : { functions = "chains"; value = "1KiB"; }; };', "16 B for each key"),
             ('groups : { a : { transfers = true; }; };', '"transactional"'),
+            ('groups : { a : { logs = 1; }; };', '"transactional"'),
+            ('groups : { a : { tags = 2; }; };', "needs workload.logs"),
             ('groups : { a : { shift_for = "1s"; shift_rate = 5; }; };', "needs workload.rate"),
         ):
             result = self.run_file("workload : { mixed = 1; };\n" + text)
@@ -135,6 +163,15 @@ class Experiments(unittest.TestCase):
         self.assertEqual([[float(row[name]) > 0 for name in ("causal_anomalies", "hit_share", "silent_share")]
                           for row in points],
                          [[False, False, False], [True, True, True], [False, True, False], [False, True, True]])
+
+    def test_reads_by_tag_stay_right_through_a_change(self):
+        (read, write) = self.points("""cluster : { code = "repl:3"; sync = false; pool = "transactional"; };
+            workload : { logs = 2; tags = 4; readers = 1; writers = 2; value = "1KiB"; run = "1s"; };
+            events = ( { at = "0s"; do = "reconfigure"; words = "replace s3 s4"; } );
+            checks = [ "linearizable", "no-failures" ];""")
+        self.assertEqual([read[name] for name in ("op", "logs", "tags", "configuration_max", "stored_values_max")],
+                         ["read", "2", "4", "1", ""])
+        self.assertGreater(float(write["sent_values_per_op"]), 3)  # the whole head, not only the record
 
     def test_updates_transfers_and_a_shift_have_their_own_rows(self):
         """Each group ends after a count of operations: on a busy machine, a short time may pass without any."""

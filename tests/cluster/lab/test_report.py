@@ -143,6 +143,24 @@ class Plots(WithRuns):
         self.assertIn("too few samples", self.texts("failures/01-timeline.svg"))  # a p99 of 240 operations
         self.assertNotIn("too few samples", self.texts("failures/02-timeline.svg"))
 
+    def test_only_points_with_failed_operations_have_a_cross(self):
+        run = fake_runs.Run(self.dir, "failed", "Failures", "", """plots = (
+            { kind = "lines"; x = "keys"; y = "p50_us"; }, { kind = "bars"; x = "keys"; y = "ops_per_s"; },
+            { kind = "cdf"; series = "keys"; }, { kind = "timeline"; y = "ops_per_s"; series = "keys"; } );""")
+        for point in range(3):
+            run.add_point(point, 1, {"write": 700}, keys=point + 1)
+            for window in range(5):
+                run.add("timeline", "point,repeat,time_s,op,ops_per_s,p50_us,p99_us,failed", point, 0, window, "write",
+                        800, 700, 900, 7 * (point == 1 and window == 3))
+        run.tables["points"][2][fake_runs.COLUMNS.index("unknown")] = 7
+        harness.must(lab("report", run.write(), "-o", run.dir / "report.html"))
+        page = (run.dir / "report.html").read_text()
+        self.assertEqual(page.count("7 of 12,000 operations failed; crosses show where."), 4)
+        crosses = re.findall(r'<g id="[^"]*panel-0-failed-(\d)">(.*?)</g>', page, re.DOTALL)
+        self.assertEqual([(series, group.count("<use")) for series, group in crosses],
+                         [("0", 1), ("0", 1), ("1", 1), ("1", 1)])
+        self.assertNotIn("failed operations", self.texts("value-size/01-lines.svg"))
+
     def test_all_data_lie_within_their_panel(self):
         for name in self.pictures:
             if not name.endswith(".svg"):

@@ -214,6 +214,15 @@ class OnMachines(unittest.TestCase):
             self.assertEqual(cluster.areg("ls").stdout.split(), [b"k0"])
             self.assertEqual(cluster.areg("get", "k0").stdout, b"mine")
 
+    def test_a_running_cluster_keeps_no_part_of_a_log(self):
+        bed, run_dir = self.make(0)
+        with harness.Cluster(hosts=1, code="repl:1", sync="none", transactional=True) as cluster:
+            load = 'workload : { logs = 1; writers = 1; value = "3KiB"; ops = 40; };\n'
+            more = f'running : {{ seeds = "{cluster.seeds}"; }};'
+            harness.must(harness.run(bed.command(HEAD + load, [], [], more=more)[2:], seconds_max=120))
+            self.assertEqual([row["ok"] for row in rows(run_dir, "points.csv")], ["40"])
+            self.assertEqual(cluster.areg("ls").stdout, b"")
+
     @slow
     def test_remote_clients_stream_objects_to_new_hosts_and_to_a_running_cluster(self):
         bed, _ = self.make(2)

@@ -43,26 +43,27 @@ static void in_turn_draws_one_after_the_other(void **state)
         assert_int_equal(key_choice_next(&choice, turn, &random), turn % 3);
 }
 
-static void zipf_draws_the_first_keys_as_often_as_it_says(void **state)
+static void zipf_draws_every_key_as_often_as_it_says(void **state)
 {
     (void)state;
-    uint64_t counts[KEY_COUNT] = {0};
-    draw("zipf:0.99", KEY_COUNT, counts);
-    double zeta = 0;
-    for (unsigned i = 1; i <= KEY_COUNT; i++)
-        zeta += 1 / pow(i, 0.99);
-    /* The method is exact for the first two keys, and close for sums over the others. */
-    for (unsigned i = 0; i < 2; i++) {
-        const double expected = DRAW_COUNT / pow(i + 1, 0.99) / zeta;
-        assert_true(fabs((double)counts[i] - expected) < expected * 0.03);
+    static const char *const texts[] = {"zipf:0.01", "zipf:0.99", "zipf:1", "zipf:1.000000000001",
+                                        "zipf:1.5",  "zipf:2",    "zipf:10"};
+    for (size_t t = 0; t < sizeof texts / sizeof texts[0]; t++) {
+        uint64_t counts[KEY_COUNT] = {0};
+        draw(texts[t], KEY_COUNT, counts);
+        const double theta = strtod(texts[t] + strlen("zipf:"), NULL);
+        double zeta = 0;
+        for (unsigned i = 1; i <= KEY_COUNT; i++)
+            zeta += pow(i, -theta);
+        /* The count of each key, and of all keys up to it, lies within five standard deviations. */
+        double excess = 0;
+        for (unsigned i = 0; i < KEY_COUNT; i++) {
+            const double expected = DRAW_COUNT * pow(i + 1, -theta) / zeta;
+            excess += (double)counts[i] - expected;
+            assert_true(fabs((double)counts[i] - expected) < 5 * sqrt(expected) + 3);
+            assert_true(fabs(excess) < 5 * sqrt(DRAW_COUNT / 4.0));
+        }
     }
-    double expected_tail = 0;
-    uint64_t tail = 0;
-    for (unsigned i = 100; i < KEY_COUNT; i++) {
-        expected_tail += DRAW_COUNT / pow(i + 1, 0.99) / zeta;
-        tail += counts[i];
-    }
-    assert_true(fabs((double)tail - expected_tail) < expected_tail * 0.05);
 }
 
 static void latest_draws_what_was_written_last_the_most_often(void **state)
@@ -96,8 +97,8 @@ static void few_keys_are_no_exception(void **state)
 static void other_names_are_refused(void **state)
 {
     (void)state;
-    static const char *const bad[] = {"",        "zipf",   "zipf:",     "zipf:0", "zipf:1",
-                                      "zipf:-1", "zipf:x", "zipf:0.5x", "normal"};
+    static const char *const bad[] = {"",         "zipf",    "zipf:",  "zipf:0",    "zipf:11",
+                                      "zipf:nan", "zipf:-1", "zipf:x", "zipf:0.5x", "normal"};
     struct key_choice choice;
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
         assert_int_equal(key_choice_parse(bad[i], KEY_COUNT, &choice), AREG_EINVAL);
@@ -109,7 +110,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(uniform_draws_every_key_alike),
         cmocka_unit_test(in_turn_draws_one_after_the_other),
-        cmocka_unit_test(zipf_draws_the_first_keys_as_often_as_it_says),
+        cmocka_unit_test(zipf_draws_every_key_as_often_as_it_says),
         cmocka_unit_test(latest_draws_what_was_written_last_the_most_often),
         cmocka_unit_test(few_keys_are_no_exception),
         cmocka_unit_test(other_names_are_refused),
