@@ -255,8 +255,11 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
     struct flag flags[FLAG_COUNT_MAX];
     struct command_line line;
     char why[COMMAND_LINE_WHY_BYTES];
+    char variable_why[COMMAND_LINE_WHY_BYTES];
     char timeout_help[TIMEOUT_HELP_BYTES];
     list_flags(call, own, timeout_help, flags);
+    const char *prefix = call->command ? call->command->variable_prefix : NULL;
+    const enum areg_error variable_error = prefix ? command_line_read_environment(own, prefix, variable_why) : AREG_OK;
     const enum areg_error error = command_line_parse(flags, call->argc, call->argv, &line, why);
     *code = EXIT_CODE_OK;
     if (call->flags.help && call->command)
@@ -265,8 +268,8 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
         print_program_help(call->program, stdout);
     else if (call->flags.version)
         printf("%s %d.%d.%d\n", call->program->name, AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
-    else if (error)
-        *code = call_fail_usage(call, "%s", why);
+    else if (error || variable_error)
+        *code = call_fail_usage(call, "%s", error ? why : variable_why);
     else if (!call->command)
         *code = call_fail_usage(call, "a command is missing; %s --help lists all", call->program->name);
     else {

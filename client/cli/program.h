@@ -31,6 +31,7 @@ struct command {
     bool is_write;       /* the command writes a register */
     uint64_t timeout_ms; /* default of --timeout; 0: the library's default, or none */
     enum exit_code (*run)(struct call *call);
+    const char *variable_prefix; /* of the variables that stand for the command's own flags; NULL: there are none */
 };
 
 struct program {

@@ -360,7 +360,10 @@ const struct command command_serve = {
     .summary = "run a gateway",
     .text = "Serve an object pool, and print the endpoint. A gateway has no state, so any number may serve one pool.\n"
             "SIGHUP reloads the users and the certificate. After SIGTERM, requests have 10 s to finish.\n"
-            "Each slow upload or download keeps up to 4 MiB in $TMPDIR (default: /var/tmp).",
+            "Each slow upload or download keeps up to 4 MiB in $TMPDIR (default: /var/tmp).\n\n"
+            "The flags from --users to --ready-fd can also be set by variables, such as AREG_S3_TLS_CERT=FILE and\n"
+            "AREG_S3_PLAIN_HTTP=true. A flag overrides its variable.",
+    .variable_prefix = "AREG_S3_",
     .examples = "  areg-s3 serve --pool s3 --users users.conf\n"
                 "  areg-s3 serve --pool s3 --listen 0.0.0.0:7680 --tls-cert cert.pem --tls-key key.pem\n",
     .run = run_serve,

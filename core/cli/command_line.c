@@ -4,7 +4,9 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 
+#include <ctype.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -171,6 +173,30 @@ enum areg_error command_line_parse(const struct flag *flags, int argc, char **ar
         if (error)
             return error;
         i += used_next;
+    }
+    return AREG_OK;
+}
+
+enum areg_error command_line_read_environment(const struct flag *flags, const char *prefix,
+                                              char why[COMMAND_LINE_WHY_BYTES])
+{
+    for (const struct flag *flag = flags; flag->name; flag++) {
+        char name[NAME_BYTES_MAX + 1];
+        char problem[COMMAND_LINE_WHY_BYTES];
+        snprintf(name, sizeof name, "%s%s", prefix, flag->name);
+        for (char *at = name; *at; at++)
+            *at = *at == '-' ? '_' : (char)toupper((unsigned char)*at);
+        const char *text = getenv(name);
+        if (!text || !text[0])
+            continue;
+        if (flag->kind != FLAG_SWITCH) {
+            if (store_value(flag, text, problem) != AREG_OK)
+                return why_fail(why, AREG_EINVAL, "%s: %s", name, problem);
+        } else if (strcmp(text, "true") == 0 || strcmp(text, "false") == 0) {
+            *(bool *)flag->to = strcmp(text, "true") == 0;
+        } else {
+            return why_fail(why, AREG_EINVAL, "%s must be true or false, not \"%s\"", name, text);
+        }
     }
     return AREG_OK;
 }

@@ -62,6 +62,14 @@ struct command_line {
 enum areg_error command_line_parse(const struct flag *flags, int argc, char **argv, struct command_line *line,
                                    char why[COMMAND_LINE_WHY_BYTES]) MUST_USE;
 
+/**
+ * Store the values that the environment has for these flags: with the prefix "AREG_S3_", AREG_S3_TLS_CERT stands for
+ * --tls-cert. A switch takes "true" or "false". Empty variables are ignored. Returns AREG_EINVAL and a sentence in
+ * `why`.
+ */
+enum areg_error command_line_read_environment(const struct flag *flags, const char *prefix,
+                                              char why[COMMAND_LINE_WHY_BYTES]) MUST_USE;
+
 /** The flags as aligned lines of --help. */
 void command_line_print_flags(const struct flag *flags, FILE *to);
 

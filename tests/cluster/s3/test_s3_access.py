@@ -35,6 +35,17 @@ class Files(S3Test):
         self.assertGreater(result.returncode, 0)
         self.assertIn(b"chmod", result.stderr)
 
+    def test_variables_stand_for_flags_and_a_flag_overrides_its_variable(self):
+        self.start(variables={"AREG_S3_LOG_FORMAT": "json", "AREG_S3_USERS": "/nowhere", "AREG_S3_DOMAIN": ""})
+        self.assertIn("serving", self.gateway.log())
+        self.assertTrue(all(map(json.loads, self.gateway.log().splitlines())))
+        for variable, said in (("AREG_S3_PLAIN_HTTP=1", b"AREG_S3_PLAIN_HTTP must be true or false"),
+                               ("AREG_S3_MEMORY=much", b"AREG_S3_MEMORY: --memory takes a size"),
+                               ("AREG_S3_TLS_KEY=key.pem", b"give both")):
+            result = harness.run(["env", variable, harness.program("areg-s3"), "serve"])
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(said, result.stderr)
+
     def test_a_reload_changes_the_users_and_a_bad_file_keeps_them(self):
         self.start(users=self.users)
         self.gateway.client("bob").get(self.bucket).expect()
