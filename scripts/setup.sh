@@ -7,19 +7,25 @@
 #               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws
 #               reports, S3 clients, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
-#   --full      install the extra packages for the long tests, which make and boot a bare Debian
+#   --full      install the extra packages for the long tests, which make and boot a bare Debian, and build the
+#               container image
+#   --arm64     install the cross compiler for arm64, and qemu
+#   --list      only print the packages of the libraries that areg needs on every processor
 set -euo pipefail
 
-packages=(
-    build-essential ccache cmake ninja-build pkg-config python3
+libraries=(
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
-    libcmocka-dev libexpat1-dev libgnutls28-dev libjansson-dev libmicrohttpd-dev patchelf
+    libcmocka-dev libexpat1-dev libgnutls28-dev libjansson-dev libmicrohttpd-dev
 )
+[[ ${1-} != --list ]] || exec printf '%s\n' "${libraries[@]}"
+packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "${libraries[@]}")
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 [[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git man-db mypy zsh)
 [[ ${1-} != --packages ]] || packages=(debhelper dh-python lintian)
-[[ ${1-} != --full ]] || packages=(debootstrap systemd-container)
+[[ ${1-} != --full ]] || packages=(buildah debootstrap systemd-container)
+# The package without a version in its name would remove gcc-multilib.
+[[ ${1-} != --arm64 ]] || packages=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)

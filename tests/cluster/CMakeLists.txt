@@ -202,6 +202,7 @@ cluster_test(scrub_commands suite)
 
 # releases/
 cluster_test(containers suite LONG_WITH_SANITIZER)
+cluster_more(image long ALONE)
 cluster_more(packages long ALONE)
 cluster_test(upgrade suite NO_SANITIZER SECURE never)
 cluster_more(upgrade long ENVIRONMENT AREG_TEST_SLOW=1)

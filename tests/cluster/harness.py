@@ -220,6 +220,15 @@ def free_port():
     raise AssertionError("no free port on 127.0.0.1")
 
 
+def conda_programs(name, *packages):
+    """Install from conda-forge into build/conda/NAME, unless that is done; returns the folder of the programs."""
+    prefix = BIN_DIR.parents[1] / "conda" / name
+    if not (prefix / "bin").exists():
+        command = ["micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge"]
+        must(run([*command, *packages], seconds_max=900))
+    return prefix / "bin"
+
+
 def keygen(directory, name):
     """Make NAME.secret; returns the public key."""
     command = [program("areg-reconfig"), "keygen", name, "-o", f"{directory}/{name}.secret"]

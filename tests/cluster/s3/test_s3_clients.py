@@ -26,11 +26,7 @@ def content(folder):
 
 def install(client):
     """From conda-forge; returns the folder of its programs."""
-    prefix = harness.BIN_DIR.parents[1] / "s3-clients" / client
-    if not (prefix / "bin").exists():
-        command = ["micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge"]
-        must(harness.run(command + PACKAGES.get(client, [client]), seconds_max=900))
-    return prefix / "bin"
+    return harness.conda_programs(client, *PACKAGES.get(client, [client]))
 
 
 class ClientTest(S3Test):
