@@ -201,6 +201,13 @@ cluster_more(rescue long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(scrub_commands suite)
 
 # releases/
+if(CMAKE_CROSSCOMPILING)
+    list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
+    cluster_script(cluster.arm64 arm64 suite ALONE BUILD dev ENVIRONMENT "AREG_EMULATOR=${emulator}")
+else()
+    areg_test(arm64 long ALONE NO_SANITIZER COMMAND ${PROJECT_SOURCE_DIR}/scripts/arm64.sh)
+    set_property(DIRECTORY APPEND PROPERTY listed_scripts ${CMAKE_CURRENT_SOURCE_DIR}/releases/test_arm64.py)
+endif()
 cluster_test(containers suite LONG_WITH_SANITIZER)
 cluster_more(image long ALONE)
 cluster_more(packages long ALONE)
