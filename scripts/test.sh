@@ -23,7 +23,8 @@ the tests that only compute run in the background, at a low priority; their resu
                  After a failure or an interruption, the next run on the same commit skips the tests that have passed.
                  The logs are in build/full/
   --soak         only the soaks, each for AREG_TEST_SECONDS (default: 3600): the simulator with new seeds, real
-                 clusters with network faults, random handshakes, and the alerts in a real Prometheus
+                 clusters with network faults, random handshakes, the alerts in a real Prometheus, and, for twice that
+                 time, every feature at once under faults and changes
 EOT
 }
 

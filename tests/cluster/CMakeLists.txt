@@ -125,6 +125,8 @@ cluster_more(watch_costs long ENVIRONMENT AREG_TEST_SLOW=1)
 # faults/
 cluster_test(crashes suite ALONE)
 cluster_test(ec suite ALONE NO_SANITIZER)
+cluster_more(everything long ALONE BUILD release)
+cluster_more(everything soak ALONE BUILD release)
 cluster_more(night_watch long ALONE BUILD release)
 cluster_test(outcomes suite LONG_WITH_SANITIZER)
 cluster_test(power_cuts suite ALONE NO_SANITIZER SECURE never)
