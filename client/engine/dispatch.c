@@ -202,7 +202,8 @@ static void skip_absent(struct client *client, struct operation *operation, uint
 {
     struct ask *ask = &operation->ask;
     if (operation->state != OP_GETTING_DATA || !ask->config || ask->is_impatient || ask->next.bytes == 0 ||
-        operation->kind == CLIENT_MOVE || now_ns < operation->entered_ns + ASK_PATIENCE_NS)
+        operation->kind == CLIENT_MOVE || operation_is_measuring(operation) ||
+        now_ns < operation->entered_ns + ASK_PATIENCE_NS)
         return;
     if (voters_common(excuse_hopes(ask), operation_absent(client, operation, now_ns)).bits)
         ask->is_impatient = operation->has_skipped_absent = true;

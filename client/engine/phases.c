@@ -139,6 +139,8 @@ static void begin(struct client *client, struct operation *operation, enum opera
 {
     if (operation->view->config.kind >= POOL_DECIDED && phase != OP_LISTING) {
         struct view *current = sequence_known(client, operation->shard);
+        if (operation->has_skipped_absent)
+            operation->outcome.detail[0] = 0; /* It calls the value lost, but the predecessor is asked again. */
         decide_begin(client, operation, current->config.index < operation->view->config.index ? current : NULL, now_ns);
         return;
     }
