@@ -6,7 +6,7 @@
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
 #include "core/time_units.h"
-#include "net/socket/lookup.h"
+#include "net/socket/route.h"
 #include "net/socket/stream.h"
 
 #include <errno.h>
@@ -32,12 +32,9 @@ struct dealer {
     struct stream *stream; /* NULL until the next attempt */
     struct lookup *lookup; /* under way; else NULL */
     uint64_t look_up_ns;   /* earliest time of the next lookup */
-    struct numbers numbers;
-    unsigned number_index;              /* the address to try next */
-    char tried[ADDRESS_BYTES_MAX + 1];  /* the address of `stream` */
-    char worked[ADDRESS_BYTES_MAX + 1]; /* the last address that connected */
-    unsigned attempt_count;             /* since the last stable connection */
-    unsigned absent_count;              /* attempts in a row that found nothing listening */
+    struct route route;
+    unsigned attempt_count; /* since the last stable connection */
+    unsigned absent_count;  /* attempts in a row that found nothing listening */
     uint64_t due_ns; /* when the present attempt is given up, or the next one begins; UINT64_MAX: it is connected */
     uint64_t up_ns;
     bool is_starved;         /* the last attempt failed for lack of a descriptor, a thread or memory */
@@ -219,20 +216,10 @@ static void look_up_if_due(struct dealers *dealers, unsigned peer_index)
     if (peer->lookup || clock_now_ns() < peer->look_up_ns || numbers_of_number(peer->address, &numbers))
         return;
     peer->look_up_ns = clock_now_ns() + LOOK_UP_NS;
-    dealers->due_ns = u64_min(dealers->due_ns, peer->look_up_ns);
     peer->lookup = lookup_start(peer->address);
     peer->is_starved = !peer->lookup;
     if (peer->lookup && !watch(dealers, lookup_fd(peer->lookup), peer_index * WATCHED_KINDS + WATCHED_LOOKUP))
         close_lookup(dealers, peer);
-}
-
-/** Choose the next address to try: usually the one that worked last, since a restarted host comes back there. */
-static void choose_number(struct dealer *peer)
-{
-    peer->number_index++;
-    for (unsigned i = 0; i < peer->numbers.count && peer->attempt_count % 4 != 3; i++)
-        if (strcmp(peer->numbers.at[i], peer->worked) == 0)
-            peer->number_index = i;
 }
 
 /** `cause` is the errno of an attempt to connect, or 0. */
@@ -246,8 +233,7 @@ static void note_attempt(struct dealer *peer, int cause)
 static void connect_now(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
-    memcpy(peer->tried, peer->numbers.at[peer->number_index % peer->numbers.count], sizeof peer->tried);
-    peer->stream = stream_open(peer->tried, peer->keyring);
+    peer->stream = stream_open(route_try(&peer->route), peer->keyring);
     peer->is_starved = !peer->stream && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
     if (!peer->stream) {
         note_attempt(peer, errno);
@@ -256,7 +242,7 @@ static void connect_now(struct dealers *dealers, unsigned peer_index)
         return;
     }
     close_stream(dealers, peer_index);
-    choose_number(peer);
+    route_note_failure(&peer->route, peer->attempt_count);
     plan_attempt(dealers, peer);
 }
 
@@ -265,7 +251,7 @@ static void try_again(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
     look_up_if_due(dealers, peer_index);
-    if (peer->numbers.count > 0)
+    if (peer->route.numbers.count > 0)
         connect_now(dealers, peer_index);
     else
         plan_attempt(dealers, peer);
@@ -298,7 +284,7 @@ static void lose(struct dealers *dealers, unsigned peer_index)
     peer->is_up = false;
     if (was_useful)
         peer->attempt_count = 0;
-    choose_number(peer);
+    route_note_failure(&peer->route, peer->attempt_count);
     if (dealers->is_ending)
         set_due(dealers, peer, UINT64_MAX);
     else if (was_useful)
@@ -313,7 +299,7 @@ static void come_up(struct dealers *dealers, unsigned peer_index)
     peer->is_up = true;
     peer->up_ns = clock_now_ns();
     peer->due_ns = UINT64_MAX;
-    memcpy(peer->worked, peer->tried, sizeof peer->worked);
+    route_note_success(&peer->route);
     dealers->has_changes = true;
 }
 
@@ -367,21 +353,6 @@ static void tend(struct dealers *dealers)
     }
 }
 
-/** Whether the peer is not up, and its name no longer leads to the address that worked last and was tried last. */
-static bool has_moved(const struct dealer *peer)
-{
-    for (unsigned i = 0; i < peer->numbers.count; i++)
-        if (strcmp(peer->numbers.at[i], peer->tried) == 0)
-            return false;
-    return !peer->is_up && peer->worked[0] && strcmp(peer->tried, peer->worked) == 0;
-}
-
-static void reconnect(struct dealers *dealers, unsigned peer_index)
-{
-    close_stream(dealers, peer_index);
-    connect_now(dealers, peer_index);
-}
-
 /** The answer to a look-up has come. */
 static void take_numbers(struct dealers *dealers, unsigned peer_index)
 {
@@ -390,18 +361,21 @@ static void take_numbers(struct dealers *dealers, unsigned peer_index)
     if (!peer->lookup || !lookup_take(peer->lookup, &numbers))
         return;
     close_lookup(dealers, peer);
-    const bool is_first = peer->numbers.count == 0;
+    const bool is_first = peer->route.numbers.count == 0;
     peer->is_starved |= numbers.is_starved;
     if (is_first)
         peer->absent_count = numbers.count == 0 && !numbers.is_starved;
     if (numbers.count > 0)
-        peer->numbers = numbers;
-    if (is_first && numbers.count > 0)
+        peer->route.numbers = numbers;
+    if (peer->is_up)
+        return;
+    dealers->due_ns = u64_min(dealers->due_ns, peer->look_up_ns);
+    if (numbers.count > 0 && (is_first || route_has_moved(&peer->route))) {
+        close_stream(dealers, peer_index);
         connect_now(dealers, peer_index);
-    else if (is_first)
+    } else if (is_first) {
         plan_attempt(dealers, peer); /* the next attempt looks it up again */
-    else if (has_moved(peer) && !dealers->is_ending)
-        reconnect(dealers, peer_index);
+    }
 }
 
 /* ---------------------------------------------------------------- peers */
@@ -423,7 +397,7 @@ enum areg_error dealers_add(struct dealers *dealers, const char *address, struct
     peer->keyring = keyring_ref(keyring);
     if (peer_index == dealers->count)
         dealers->count++;
-    (void)numbers_of_number(address, &peer->numbers); /* a name is resolved by try_again() */
+    (void)numbers_of_number(address, &peer->route.numbers); /* a name is resolved by try_again() */
     try_again(dealers, peer_index);
     return AREG_OK;
 }
@@ -469,7 +443,7 @@ bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);
     const struct dealer *peer = &dealers->peers[peer_index];
-    return peer->absent_count > 0 && peer->absent_count >= peer->numbers.count;
+    return peer->absent_count > 0 && peer->absent_count >= peer->route.numbers.count;
 }
 
 unsigned dealers_count(const struct dealers *dealers)
@@ -813,6 +787,7 @@ void dealers_destroy(struct dealers *dealers, uint32_t linger_ms)
     for (uint64_t time_ns; end_streams(dealers) && (time_ns = clock_now_ns()) < until_ns;) {
         struct packet packet;
         unsigned peer_index;
+        dealers->due_ns = UINT64_MAX; /* tend() does nothing now, so a time that has passed would end each wait. */
         dealers_wait(dealers, (int)((until_ns - time_ns) / MS) + 1);
         while (dealers_receive(dealers, &peer_index, &packet))
             packet_fini(&packet);
