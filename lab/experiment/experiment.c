@@ -353,7 +353,7 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
         snprintf(why, WHY_TEXT_BYTES, "the checks partial-reads and repeated-effects need workload.functions");
     else if ((experiment->checks & CHECK_WITHIN_BOUNDS) && trial_pool_kind(trial) != POOL_PLAIN)
         snprintf(why, WHY_TEXT_BYTES, "only a plain pool has bounds: remove the check within-bounds");
-    else if ((experiment->checks & CHECK_UNCONTENDED) && trial_has_objects(trial))
+    else if ((experiment->checks & CHECK_UNCONTENDED) && (trial_has_objects(trial) || trial->log_count > 0))
         snprintf(why, WHY_TEXT_BYTES, "the check uncontended is for registers: remove it");
     else if ((experiment->checks & CHECK_LINEARIZABLE) && trial->value_bytes < LOAD_STAMP_BYTES)
         snprintf(why, WHY_TEXT_BYTES, "checking a history needs unique values: workload.value must be at least %d B",

@@ -99,7 +99,7 @@ static void print_timeline(const struct finished_trial *finished, FILE *to)
                 continue;
             fprintf(to, "%u,%u,%.6g,%s,", finished->point, finished->repeat, i * window_s,
                     columns_op(finished->trial, kind).text);
-            columns_print_number((double)(window->op_counts[kind] - window->failed_counts[kind]) / window_s, to);
+            columns_print_number((double)window->ok_counts[kind] / window_s, to);
             fputc(',', to);
             if (window->op_counts[kind]) {
                 columns_print_number((double)window->p50_ns[kind] / 1e3, to);

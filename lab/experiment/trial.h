@@ -102,6 +102,7 @@ struct trial {
 /** The operations that ended in one interval of length `window_ns`. */
 struct trial_window {
     uint64_t op_counts[LOAD_KIND_COUNT];
+    uint64_t ok_counts[LOAD_KIND_COUNT];     /* without the conditional writes that were refused */
     uint64_t failed_counts[LOAD_KIND_COUNT]; /* includes unknown outcomes */
     uint64_t p50_ns[LOAD_KIND_COUNT];
     uint64_t p99_ns[LOAD_KIND_COUNT];

@@ -132,6 +132,7 @@ static void note_op(const struct study_op *op, void *arg)
     tally->errors[op->error]++;
     histogram_add(&run->window_latencies[kind], op->end_ns - op->due_ns);
     window->op_counts[kind]++;
+    window->ok_counts[kind] += has_completed && op->error != AREG_ESTALE;
     window->failed_counts[kind] += !has_completed;
     if (!has_completed)
         return;

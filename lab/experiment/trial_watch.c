@@ -5,6 +5,7 @@
 #include "core/os/clock.h"
 #include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
+#include "lab/load/bench_report.h"
 
 #include <areg.h>
 
@@ -49,10 +50,11 @@ static void take_window_of(struct trial_watch *watch, const struct load_window *
     watch->configuration = u64_max(watch->configuration, window->configuration);
     for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++) {
         const struct load_tally *tally = &window->kinds[kind];
-        const uint64_t ok_count = tally->errors[AREG_OK] + tally->errors[AREG_ENOTFOUND] + tally->errors[AREG_ESTALE];
+        const struct outcome_counts counts = bench_outcomes(tally);
         load_tally_add(&result->kinds[kind], tally);
-        to->op_counts[kind] += tally->latency_ns.count;
-        to->failed_counts[kind] += tally->latency_ns.count - ok_count;
+        to->op_counts[kind] += counts.all;
+        to->ok_counts[kind] += counts.ok;
+        to->failed_counts[kind] += counts.failed + counts.unknown;
         to->p50_ns[kind] = histogram_quantile(&tally->latency_ns, 50000);
         to->p99_ns[kind] = histogram_quantile(&tally->latency_ns, 99000);
     }
