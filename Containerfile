@@ -19,7 +19,7 @@ RUN --mount=type=bind,from=build,source=/packages,target=/packages \
         /packages/areg-host_*.deb /packages/areg-s3_*.deb /packages/areg-tools_*.deb /packages/libareg0_*.deb \
         $(dpkg-deb --field /packages/libareg0_*.deb Recommends) && \
     apt-get clean && rm -rf /var/lib/apt/lists/*
-COPY scripts/package/container/ /usr/local/bin/
+COPY --chmod=755 scripts/package/container/areg-entrypoint scripts/package/container/areg-health /usr/local/bin/
 
 ENV AREG_DATA=/var/lib/areg/data AREG_METRICS_LISTEN=0.0.0.0:9600 \
     AREG_S3_LISTEN=0.0.0.0:7680 AREG_S3_METRICS=0.0.0.0:9600

@@ -67,6 +67,8 @@ services:
     environment:
       AREG_SEEDS: /var/lib/areg/setup/admin/client.conf
     depends_on: [s1, s2, s3]
+    # As the first process, a command would ignore Ctrl-C.
+    init: true
     healthcheck: {disable: true}
     volumes: ["admin:/var/lib/areg"]
 

@@ -31,8 +31,8 @@ spec:
   replicas: 3
   # A new cluster serves only when all of its three hosts have started.
   podManagementPolicy: Parallel
-  # Name servers may keep the former address of a restarted host for 30 s. The next one must not stop before that.
-  minReadySeconds: 45
+  # A rolling update would stop a host while another one is down, or while name servers still give its former address.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: areg, app.kubernetes.io/component: host}
   template:
@@ -90,9 +90,9 @@ spec:
             - {name: areg-1, mountPath: /etc/areg/areg-1, readOnly: true}
             - {name: areg-2, mountPath: /etc/areg/areg-2, readOnly: true}
       volumes:
-        - {name: areg-0, secret: {secretName: areg-0, defaultMode: 0440}}
-        - {name: areg-1, secret: {secretName: areg-1, defaultMode: 0440}}
-        - {name: areg-2, secret: {secretName: areg-2, defaultMode: 0440}}
+        - {name: areg-0, secret: {secretName: areg-0, defaultMode: 0440, optional: true}}
+        - {name: areg-1, secret: {secretName: areg-1, defaultMode: 0440, optional: true}}
+        - {name: areg-2, secret: {secretName: areg-2, defaultMode: 0440, optional: true}}
   volumeClaimTemplates:
     - metadata:
         name: data

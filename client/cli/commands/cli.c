@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 static void say_costs(const struct call *call, const struct areg_client *client)
 {
@@ -127,4 +128,6 @@ void cli_end_by_signal(int number)
 {
     sigaction(number, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     raise(number);
+    if (getpid() == 1) /* The kernel ignores that signal for the first process of a container. */
+        _exit(128 + number);
 }

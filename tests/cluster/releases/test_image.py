@@ -298,7 +298,7 @@ class Kubernetes(ImageTest):
         self.start_pod("gateway", gateways)
         self.await_probes("gateway", gateways)
         variables = (self.dir / "areg-setup/admin/s3.sh").read_text()
-        for name in names:  # a rolling update, without a pause, since no name server keeps old addresses
+        for name in names:  # No name server keeps former addresses here, so this needs no pause.
             self.stop(name)
             self.copy_more(variables, "gateway")
             self.start_pod(name, hosts)
