@@ -13,7 +13,7 @@ function(cluster_script test file tier)
     areg_test(${test} ${tier} ${arg_UNPARSED_ARGUMENTS} ${build}
               ENVIRONMENT ${arg_ENVIRONMENT} AREG_BIN_DIR=${bin_dir} AREG_WORK_DIR=${PROJECT_BINARY_DIR}/cluster
                           PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1
-              COMMAND Python3::Interpreter ${script} ${arg_CASE})
+              COMMAND ${Python3_EXECUTABLE} ${script} ${arg_CASE}) # A cross build would emulate a target.
     set_property(DIRECTORY APPEND PROPERTY listed_scripts ${script})
 endfunction()
 

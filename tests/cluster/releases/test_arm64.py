@@ -29,7 +29,7 @@ class Mixed(unittest.TestCase):
 
     def install(self, bin_dir: os.PathLike[str]) -> None:
         (self.installed / "aregd").unlink(missing_ok=True)
-        (self.installed / "aregd").symlink_to(f"{bin_dir}/aregd")
+        shutil.copy2(f"{bin_dir}/aregd", self.installed)
 
     def move(self, cluster: harness.Cluster, bin_dir: os.PathLike[str], *hosts: str) -> None:
         """Programs of another processor take over the directories of killed hosts."""
