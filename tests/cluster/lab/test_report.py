@@ -144,7 +144,7 @@ class Plots(WithRuns):
         self.assertNotIn("too few samples", self.texts("failures/02-timeline.svg"))
 
     def test_only_points_with_failed_operations_have_a_cross(self):
-        run = fake_runs.Run(self.dir, "failed", "Failures", "", """plots = (
+        run = fake_runs.Run(self.dir, "crosses", "Failures", "", """plots = (
             { kind = "lines"; x = "keys"; y = "p50_us"; }, { kind = "bars"; x = "keys"; y = "ops_per_s"; },
             { kind = "cdf"; series = "keys"; }, { kind = "timeline"; y = "ops_per_s"; series = "keys"; } );""")
         for point in range(3):
