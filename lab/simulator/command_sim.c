@@ -540,6 +540,8 @@ static int settle_and_run(struct sim_flags *flags)
         (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
             "a run with backups has no --objects or --history, and with --map needs a repl, rs or ec code");
+    if (options.has_instants && (options.objects || !can_decide(&options)))
+        return program_fail_usage("--instants needs a repl, rs or ec code, and a run without --objects");
     if (options.objects && (options.has_ttls || !can_decide(&options)))
         return program_fail_usage("objects need a repl, rs or ec code, and a run without --transactional");
     if (options.objects)
@@ -588,7 +590,8 @@ static enum exit_code run_sim(struct call *call)
          "run consistent exports beside transactions, or as those of --backups", 0, 0},
         {"backups", 0, FLAG_SWITCH, &flags.has_backups, NULL, "run exports and imports in place of other operations", 0,
          0},
-        {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},
+        {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run without objects",
+         0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},

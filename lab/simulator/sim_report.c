@@ -215,8 +215,9 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     const uint64_t write_count = report->writes.ok;
     sim_report_setting(&report->drawn, to);
     print_counts(report, seconds, report->drawn.faults, to);
-    if (!report->drawn.objects &&
-        !report->drawn.has_backups) /* Their bytes would count as those of the few registers. */
+    /* The bytes of these loads would count as those of the few reads and writes. */
+    if (!report->drawn.objects && !report->drawn.has_backups && report->decided.txn_runs == 0 &&
+        report->decided.calls.ok == 0)
         fprintf(
             to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64

@@ -544,6 +544,8 @@ class Simulator(unittest.TestCase):
             (["--plant", "no-flor"], b"did you mean no-floor?"),
             (["--code", "rs:3,5"], b"--code must be"),
             (["--hosts", 4, "--code", "rs:5,3"], b"needs 5 hosts"),
+            (["--instants", "--objects"], b"without --objects"),
+            (["--instants", "--code", "ldr:3,3"], b"needs a repl, rs or ec code"),
             (["--seeds", 3, "--log"], b"are for a single run"),
             (["--state", "/dev/null/x", "--seeds", 1], b"/dev/null/x"),
         ):
