@@ -66,8 +66,8 @@ static double delays_of(enum load_kind kind, bool has_directories, double lambda
     if (kind == LOAD_WRITE)
         return (has_directories ? 6 : 4) * (lambda + 1);
     if (!has_directories)
-        return 6 * (lambda + 1);
-    return lambda > 0 ? 6 * lambda + 8 : 4;
+        return 6 * lambda + 8;
+    return lambda > 0 ? 6 * lambda + 10 : 6;
 }
 
 struct bounds columns_bounds(const struct finished_trial *finished, enum load_kind kind)

@@ -284,12 +284,13 @@ static void print_tally(const char *what, const struct tally *tally)
 
 static const char *const abd[] = {"repl:3", "repl:4", "repl:5", "repl:2", NULL};
 static const char *const treas[] = {"rs:5,3", "rs:6,4", "rs:3,2", "rs:6,3", "rs:4,2", NULL};
+static const char *const ec[] = {"ec:3+2", "ec:2+1", "ec:4+2", NULL};
 static const char *const ldr[] = {"ldr:3,3", "ldr:5,3", "ldr:1,1", "ldr:2,4", NULL};
 static const char *const all[] = {"rs:5,3", "repl:3", "ldr:3,3", "rs:6,4", "repl:5", "ldr:1,3", "rs:3,2", NULL};
 static const struct {
     const char *name;
     const char *const *codes;
-} families[] = {{"ABD", abd}, {"TREAS", treas}, {"LDR", ldr}, {"all of them", all}};
+} families[] = {{"ABD", abd}, {"TREAS", treas}, {"ec", ec}, {"LDR", ldr}, {"all of them", all}};
 enum { FAMILY_COUNT = sizeof families / sizeof families[0] };
 
 static const struct delays delays_of[] = {{PATTERN_ALL_D, 100 * US, 1},
