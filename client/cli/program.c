@@ -166,6 +166,12 @@ static bool is_among(const struct flag *flags, const char *name)
     return flags && flags->name;
 }
 
+static bool lacks_flag(const struct command *command, const char *name)
+{
+    return command &&
+           ((command->lacks_json && strcmp(name, "json") == 0) || (command->lacks_pool && strcmp(name, "pool") == 0));
+}
+
 /* The command's flags, then those of the program, then those of every program. `flags` points to `timeout_help`. */
 static void list_flags(struct call *call, const struct flag *own, char timeout_help[TIMEOUT_HELP_BYTES],
                        struct flag flags[FLAG_COUNT_MAX])
@@ -194,7 +200,7 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
     for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++)
         for (const struct flag *flag = lists[i]; flag && flag->name; flag++) {
             CHECK(count < FLAG_COUNT_MAX - 1);
-            if (i == 0 || !is_among(own, flag->name))
+            if (i == 0 || (!is_among(own, flag->name) && !lacks_flag(call->command, flag->name)))
                 flags[count++] = *flag;
         }
     flags[count] = (struct flag){0};

@@ -29,6 +29,8 @@ struct command {
     unsigned word_count_max;
     bool takes_rest;     /* arguments after "--" are in `rest`, not among the words */
     bool is_write;       /* the command writes a register */
+    bool lacks_json;     /* it does not take --json */
+    bool lacks_pool;     /* it does not take the program's --pool */
     uint64_t timeout_ms; /* default of --timeout; 0: the library's default, or none */
     enum exit_code (*run)(struct call *call);
     const char *variable_prefix; /* of the variables that stand for the command's own flags; NULL: there are none */

@@ -17,9 +17,10 @@ const struct command command_plot = {
     .name = "plot",
     .summary = "draw the plots of runs again",
     .synopsis = "plot RUN... [FLAG...]",
-    .text = "Draw plots/*.svg and *.pdf of run directories again, from their tables. The plots are those listed in\n"
-            "the experiment.cfg of the run, which you may edit first. This needs matplotlib: apt-get install\n"
-            "python3-matplotlib.",
+    .text =
+        "Draw plots/*.svg, *.pdf and *.png of run directories again, from their tables. The plots are those listed in\n"
+        "the experiment.cfg of the run, which you may edit first. This needs matplotlib: apt-get install\n"
+        "python3-matplotlib.",
     .examples = "  areg-lab plot areg-experiments/value-size-20260401T120000Z\n",
     .word_count_max = UINT16_MAX,
     .run = run_plot,

@@ -221,9 +221,10 @@ static void warn(struct rescuer *rescuer)
     if (rescuer->checks.recreated_count > 0)
         warn_of_force(rescuer);
     if (rescuer->checks.on_lost != ON_LOST_KEEP)
-        admin_warn(rescuer->admin,
-                   "warning: lost registers %s; this can break a lock, a log or a queue that uses one of them",
-                   rescuer->checks.on_lost == ON_LOST_DELETE ? "are deleted" : "return to older values");
+        admin_warn(
+            rescuer->admin,
+            "warning: lost registers %s; this can break a lock, a log, a queue or an object that uses one of them",
+            rescuer->checks.on_lost == ON_LOST_DELETE ? "are deleted" : "return to older values");
 }
 
 static void warn_if_forced(struct rescuer *rescuer, const struct runs *runs)

@@ -1,13 +1,15 @@
 /*
  * What the calls on objects share (docs/internals/objects.md has the rules).
  *
- *   object.c          the request, and the encryption
+ *   object.c   the request, and the encryption
+ *   stored.c   the keys and values in the pool
  *   name.c     every change of a name; updates and deletes
  *   write.c    streams of pieces, for an object or a part
  *   read.c     ranges
  *   upload.c   uploads in parts
  *   list.c     listings
  *   collect.c  garbage
+ *   hold.c     the hold on garbage after a recovery
  */
 #ifndef CLIENT_CALL_OBJECT_OBJECT_H
 #define CLIENT_CALL_OBJECT_OBJECT_H

@@ -235,8 +235,7 @@ static enum exit_code run_backup(struct call *call)
         {"keep", 0, FLAG_COUNT, &job.keep_count, "COUNT", "keep the newest COUNT chains (default: 4)", 1, 0},
         {"chain", 0, FLAG_COUNT, &job.chain_length, "COUNT", "begin a new chain after COUNT files (default: 7)", 1,
          BACKUP_CHAIN_COUNT_MAX},
-        {"force", 0, FLAG_SWITCH, &job.is_forced, NULL, "add the export even if it has much less than the last one", 0,
-         0},
+        {"force", 0, FLAG_SWITCH, &job.is_forced, NULL, "add an export that would be refused", 0, 0},
         {"metrics", 0, FLAG_TEXT, &job.metrics, "FILE", "write the time of the last success there, for Prometheus", 0,
          0},
         {0}};
@@ -244,9 +243,8 @@ static enum exit_code run_backup(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     job.folder = call->words[0];
-    if (call->flags.json || strlen(job.folder) > FOLDER_BYTES_MAX)
-        return call_fail_usage(call,
-                               call->flags.json ? "--json does not apply to this command" : "the path is too long");
+    if (strlen(job.folder) > FOLDER_BYTES_MAX)
+        return call_fail_usage(call, "the path is too long");
     code = open_folder(&job);
     if (!code && call_open(call, &job.client, &code))
         code = add_export(&job);
@@ -265,12 +263,15 @@ const struct command command_backup = {
         "Add one export to FOLDER, and check it. A chain is a full export and the incremental ones that follow it.\n"
         "A new chain begins when the newest one is long enough, or has a damaged or missing file. After a complete\n"
         "export, the oldest chains are deleted. The timer areg-backup runs this command every night.\n\n"
+        "An export is refused if it has less than a tenth of the last one's keys, lacks its set-up, or covers other\n"
+        "pools.\n\n"
         "To restore the newest chain, give FOLDER to \"areg import\" or \"areg-reconfig restore\".\n\n"
-        "Exit code: 0 done, 5 the folder is in use, 9 the export has much less than the last one, 12 it was added,\n"
-        "but lacks unreadable registers, so no chain was deleted. After any other one, the chains are as before.",
+        "Exit code: 0 done, 5 the folder is in use, 9 the export was refused, 12 it was added, but lacks unreadable\n"
+        "registers, so no chain was deleted. After any other exit code, the chains are as before.",
     .examples = "  areg backup /srv/backups --consistent\n"
                 "  areg backup /srv/backups --keep 8 --metrics /var/lib/prometheus/node-exporter/areg-backup.prom\n",
     .word_count_min = 1,
     .word_count_max = 1,
+    .lacks_json = true,
     .run = run_backup,
 };

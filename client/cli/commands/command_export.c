@@ -110,17 +110,17 @@ const struct command command_export = {
     .name = "export",
     .synopsis = "export [FLAG...] [PREFIX] [-o FILE]",
     .summary = "write the registers that begin with PREFIX to a file, as a backup",
-    .text =
-        "Write the registers that begin with PREFIX (all without it) to a file, while the cluster is in use. Each\n"
-        "register, and each log, is as of one moment. Encrypted values stay encrypted, and need no value keys.\n"
-        "The export covers all pools, or the one of --pool; the others may then be down. An admin's export of\n"
-        "everything also has the pools and the allow-list, for \"areg-reconfig restore\".\n\n"
-        "With --consistent, no transaction is cut in half. Writers wait for at most half a second, and a reader's\n"
-        "key needs a quiet moment. It takes temporary space of the pool's size: beside FILE, or else in $TMPDIR.\n\n"
-        "FILE is replaced when the export is complete. Until then the export is in FILE.partial; to continue an\n"
-        "interrupted export, repeat the command. --timeout is for each operation.\n\n"
-        "An unreadable register, and a log, queue or object that lacks one, is named, does not stop the export,\n"
-        "and gives exit code 12. A former FILE that a restore may need is kept as FILE.before-ID.",
+    .text = "Write the registers that begin with PREFIX (all without it) to a file, while the cluster is in use. Each\n"
+            "register, and each log, is as of one moment. Encrypted values stay encrypted, and need no value keys.\n"
+            "The export covers all pools, or the one of --pool; the others may then be down. An admin's export of\n"
+            "everything also has the pools and the allow-list, for \"areg-reconfig restore\".\n\n"
+            "With --consistent, no transaction is cut in half. Writers wait for at most half a second. A reader's key\n"
+            "cannot make them wait, so its export needs a moment without writes. The export takes temporary space of\n"
+            "the pool's size: beside FILE, or else in $TMPDIR.\n\n"
+            "FILE is replaced when the export is complete. Until then the export is in FILE.partial; to continue an\n"
+            "interrupted export, repeat the command. --timeout is for each operation.\n\n"
+            "An unreadable register, and a log, queue or object that lacks one, is named, does not stop the export,\n"
+            "and gives exit code 12. A former FILE that a restore may need is kept as FILE.before-ID.",
     .examples = "  areg export -o sunday.areg\n"
                 "  areg export --consistent --since sunday.areg -o monday.areg\n"
                 "  areg export users/ | areg import - --seeds tcp://other:7600\n",

@@ -309,7 +309,7 @@ const struct command command_import = {
         "can go into another pool, unless it has encrypted values: those are bound to their pool. The pools of\n"
         "the cluster file count as one; if this cluster has several, merging them into another pool needs --force.\n\n"
         "Import a full export first, then each one that was made --since the last; another order is refused (exit\n"
-        "code 5). A log is never set back: if the cluster's is further, the log is named and skipped (exit code 5).\n"
+        "code 5). A log is never set back: if it has later records in the cluster, it is skipped (exit code 5).\n"
         "Damage in the file is reported with its position, and all intact records are imported (exit code 1).\n"
         "An import fills the holes that a rescue has left in logs, queues and objects, and names those that remain\n"
         "(exit code 1).\n\n"

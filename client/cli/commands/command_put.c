@@ -298,12 +298,13 @@ const struct command command_del = {
     .name = "del",
     .synopsis = "del [FLAG...] KEY...|--stdin|--prefix PREFIX",
     .summary = "delete a register's value and print the delete's tag",
-    .text = "Delete the value of the register KEY. It is not an error if the register has no value. A delete is a\n"
-            "write, so it has a tag, and exit code 6 means that its outcome is unknown.\n\n"
-            "--prefix counts the keys and asks; any answer other than y gives exit code 9. It then deletes the keys\n"
-            "that it finds at that time, one by one, and prints their number. After a failure, repeat the command.\n\n"
-            "In an object pool, delete the object KEY and print nothing; --base takes its id.\n\n"
-            "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each delete." BATCH_HELP,
+    .text =
+        "Delete the value of the register KEY. It is not an error if the register has no value. A delete is a\n"
+        "write, so it has a tag, and exit code 6 means that its outcome is unknown.\n\n"
+        "--prefix counts the keys and asks; any answer other than y gives exit code 9. It then deletes the keys\n"
+        "that it finds at that time, one by one, and prints their number. After a failure, repeat the command.\n\n"
+        "In an object pool, delete the object KEY and print nothing; --base takes its id, and --prefix is refused.\n\n"
+        "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each delete." BATCH_HELP,
     .examples = "  areg del greeting\n"
                 "  areg del greeting --base 2.9f3a7c52e1000000\n"
                 "  areg del --prefix tmp/ --yes\n"

@@ -25,7 +25,7 @@ static const struct program program = {
         "such as\n"
         "            --base has failed, or the log has changed), 6 outcome unknown, 7 access denied (by the hosts, or "
         "a\n"
-        "            key is missing or unusable), 8 version mismatch, 12 export: unreadable registers\n\n"
+        "            key is missing or unusable), 8 version mismatch, 9 not confirmed, 12 the export lacks data\n\n"
         "examples:\n"
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg put greeting hello\n"

@@ -39,8 +39,6 @@ static enum exit_code run_auto_rebuild(struct call *call)
     enum exit_code code;
     if (!call_parse(call, NULL, &code))
         return code;
-    if (admin->pool_name)
-        return call_fail_usage(call, "--pool does not apply to this command");
     code = call->word_count > 0 ? set_time(admin, call->words[0], &after_s) : read_time(admin, &after_s);
     if (!code && call->flags.json) {
         struct json_writer json = json_begin_document(stdout);
@@ -59,13 +57,15 @@ const struct command command_auto_rebuild = {
     .summary = "let hosts remove a host that has been down for a time",
     .text =
         "After a host has been down for TIME, the other hosts remove it, as \"host remove\" does, and rebuild its\n"
-        "data. Choose a TIME well above that of a reboot. Without a word, show the setting (default: off).\n\n"
+        "data. Choose a TIME from 10s to 720h, well above that of a reboot. Without TIME, show the setting\n"
+        "(default: off).\n\n"
         "Nothing moves if a host would become more than 90 % full, or a pool would have too few hosts. Nor if the\n"
         "loss looks like an outage: several hosts and more than a quarter of all, or a whole rack. \"status\" then\n"
         "names the reason. \"pause\" stops automatic rebuilds, too.",
     .examples = "  areg-reconfig auto-rebuild 30m\n"
                 "  areg-reconfig auto-rebuild off\n",
     .word_count_max = 1,
+    .lacks_pool = true,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_auto_rebuild,
 };

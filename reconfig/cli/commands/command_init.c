@@ -344,7 +344,7 @@ const struct command command_init = {
         "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
         "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
         "A HOST is [RACK=][ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The default\n"
-        "code is the cheapest that tolerates the loss of one host; from 7 hosts on, of two; from 9 on, it is\n"
+        "code is the cheapest rs code that tolerates the loss of one host; from 7 hosts on, of two; from 9 on, it is\n"
         "rs:9,5. With more hosts than the code takes, further commands spread the pools over all hosts and racks.\n\n"
         "Compare-and-set, locks, queues, logs, TTLs, leases and transactions need a transactional pool. With\n"
         "--transactional, one such pool, \"default\", holds all keys. Without it, that pool is plain, and only the\n"
@@ -457,8 +457,6 @@ static enum exit_code run_init_host(struct call *call)
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
-    if (admin->pool_name)
-        return call_fail_usage(call, "--pool does not apply to this command");
     wish.words = call->words;
     struct setup *setup = calloc(1, sizeof *setup);
     if (!setup)
@@ -486,5 +484,6 @@ const struct command command_init_host = {
     .word_count_min = 1,
     .word_count_max = 1,
     .timeout_ms = TIMEOUT_MS_QUICK,
+    .lacks_pool = true,
     .run = run_init_host,
 };

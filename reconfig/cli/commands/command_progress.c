@@ -121,9 +121,9 @@ const struct command command_resume = {
     .name = "resume",
     .synopsis = "resume [FLAG...]",
     .summary = "complete pending changes",
-    .text = "Complete all pending changes, including those of other admins. Paused transfers continue. An "
-            "interrupted proposal is completed or canceled.\n"
-            "With a map, hosts do this by themselves: the command ends a pause, and waits for them.\n\n"
+    .text = "Complete all pending changes, including those of other admins. Paused transfers continue. An interrupted\n"
+            "proposal is completed or canceled. With a map, hosts do this by themselves: the command ends a pause,\n"
+            "and waits for them.\n\n"
             "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending), or the "
             "outcome is unknown;\n10 to 12 finalized, but a host has found no room (as for status).",
     .examples = "  areg-reconfig resume\n"

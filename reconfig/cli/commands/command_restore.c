@@ -217,13 +217,11 @@ static enum exit_code run_restore(struct call *call)
     const struct flag flags[] = {
         {"yes", 0, FLAG_SWITCH, &is_confirmed, NULL, "carry out the plan, and admit its keys", 0, 0},
         {"code", 0, FLAG_TEXT, &code_text, "CODE",
-         "for pools whose code needs more hosts (default: a smaller one of its kind)", 0, 0},
+         "for pools whose code needs more hosts (default: their present code, else a smaller one)", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
-    if (call->flags.json || admin->pool_name)
-        return call_fail_usage(call, "%s does not apply to this command", call->flags.json ? "--json" : "--pool");
     if (code_text && code_parse(code_text, &small_code) != AREG_OK)
         return call_fail_usage(call, "\"%s\" is not a code, like ec:2+1 or repl:3", code_text);
     struct job *job = calloc(1, sizeof *job);
@@ -248,14 +246,16 @@ const struct command command_restore = {
         "each incremental one, or a FOLDER of \"areg backup\" for its newest chain. The set-up is that of the last "
         "file.\n\n"
         "Without --yes, it only checks the files, and shows the pools and whom it will admit. An export is not\n"
-        "signed, so read that list. Keys that the export has removed are refused, unless this command or a running\n"
-        "host uses them. Keys are admitted last. To continue an interrupted restore, repeat the command.\n\n"
-        "Exit code: 0 done, 3 the export has no set-up, 5 the files are no chain, 9 --yes is missing, 12 done, but\n"
-        "the export lacks data; else as for \"areg import\".",
+        "signed, so read that list. Keys that were removed before the export stay refused, unless this command or a\n"
+        "running host uses them. Keys are admitted last. To continue an interrupted restore, repeat the command.\n\n"
+        "Exit code: 0 done, 3 the export has no set-up, 5 the files do not form a chain, 9 --yes is missing,\n"
+        "12 done, but the export lacks data; else as for \"areg import\".",
     .examples = "  areg-reconfig restore /var/lib/areg-backup\n"
                 "  areg-reconfig restore sunday.areg monday.areg --yes\n",
     .word_count_min = 1,
     .word_count_max = BACKUP_CHAIN_COUNT_MAX,
+    .lacks_json = true,
+    .lacks_pool = true,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_restore,
 };

@@ -131,6 +131,14 @@ class SharedCluster(unittest.TestCase):
         self.assertIn(b"with --base", self.areg("del", "i", "base", "1.1").stderr)
         self.assertEqual(self.areg("put", "ttl", "1h", "i", "ttl", "base", "camp").stderr, b"")
 
+    def test_a_flag_that_a_command_refuses_is_not_in_its_help(self) -> None:
+        for command, flag in (("areg backup", "json"), ("areg-reconfig restore", "json"),
+                              ("areg-reconfig restore", "pool"), ("areg-reconfig auto-rebuild", "pool"),
+                              ("areg-reconfig init-host", "pool")):
+            self.assertNotIn(f"  --{flag} ", harness.must(self.shell(f"{command} --help")).stdout.decode())
+            result = self.shell(f"{command} --{flag} word")
+            self.assertEqual((result.returncode, f"--{flag}" in result.stderr.decode()), (2, True), result)
+
     def test_a_limit_is_checked_before_the_input_is_read(self) -> None:
         with open(self.cluster.dir / "huge", "wb") as file:
             file.truncate(1 << 40)
