@@ -496,6 +496,8 @@ class Load:
         """keys: flags of bench that say which there are; flags: others; bin_dirs: where each process's program is."""
         self._cluster = cluster
         self._client_count = clients
+        self._has_conflicts = mix in ("f", "t")
+        self.results = []
         self.histories = [cluster.dir / f"{name}-{i}.jsonl" for i in range(len(bin_dirs))]
         for history in self.histories:
             history.unlink(missing_ok=True)  # of a load before, in which nobody would see progress
@@ -511,7 +513,7 @@ class Load:
 
     def wait_for_progress(self, seconds_max=20):
         """Until every process has read and written something that it had not begun yet."""
-        for history in self.histories:
+        for history in self.histories[len(self.results):]:
             for kind in ("read", "write"):
                 wait_for_progress(history, [kind], seconds_max)
 
@@ -526,10 +528,19 @@ class Load:
         for bench in self.processes:
             bench.send_signal(number)
 
+    def end_first(self):
+        """End the first process that still runs."""
+        self.results.append(self._cluster.bench_end(self.processes[len(self.results)]))
+
     def end(self):
         """The verdict; that an operation has failed, or is of unknown outcome, is an error, too."""
-        self.results = [self._cluster.bench_end(bench) for bench in self.processes]
-        verdict = self._cluster.check(*self.histories, flags=["--expect-no-failures"])
+        while len(self.results) < len(self.processes):
+            self.end_first()
+        for result in self.results:
+            for kind in "read", "write", "update", "txn", "multi":
+                assert result[kind]["failed"] + result[kind]["unknown"] == 0, (self.histories, kind, result[kind])
+        # A history shows a conflict as a failure.
+        verdict = self._cluster.check(*self.histories, flags=[] if self._has_conflicts else ["--expect-no-failures"])
         assert verdict["linearizable"]
         return verdict
 

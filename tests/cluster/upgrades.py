@@ -110,6 +110,12 @@ def build_release(release, programs=("aregd",)):
     return folder / "bin"
 
 
+def exported_symbols(bin_dir: pathlib.Path) -> set[bytes]:
+    """Of the library that belongs to these programs."""
+    command = ["nm", "--dynamic", "--defined-only", "--just-symbols", bin_dir.parent / "lib/libareg.so.0"]
+    return set(harness.must(harness.run(command)).stdout.split())
+
+
 class Upgrades:
     """For a TestCase, whose `release` is the commit of the old programs."""
 
@@ -130,11 +136,12 @@ class Upgrades:
         shutil.copy2(bin_dir / "aregd", copy)
         copy.rename(self.installed.dir / "aregd")
 
-    def replace_hosts(self, cluster, load, hosts, bin_dir):
+    def replace_hosts(self, cluster, loads, hosts, bin_dir):
         self.install(bin_dir)
         for host in hosts:
             cluster.stop(host)
-            load.wait_for_progress()
+            for load in loads:
+                load.wait_for_progress()
             if cluster.is_secure:
                 name = f"client{len(list(cluster.dir.glob('*.secret')))}"
                 key = harness.keygen(cluster.dir, name)
@@ -142,7 +149,8 @@ class Upgrades:
             cluster.start_hosts(host)
             if cluster.is_secure:
                 self.await_one_allow_list(cluster)
-            load.wait_for_progress()
+            for load in loads:
+                load.wait_for_progress()
 
     def await_one_allow_list(self, cluster):
         """A host that missed a change gets it from the others. For the first host, they are of the other release."""
@@ -169,12 +177,12 @@ class Upgrades:
             old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
             load = harness.Load(cluster, KEYS, bin_dirs=(self.old, harness.BIN_DIR))
             self.check_clients(cluster)
-            self.replace_hosts(cluster, load, ["s1", "s2", "s3"], harness.BIN_DIR)
+            self.replace_hosts(cluster, [load], ["s1", "s2", "s3"], harness.BIN_DIR)
             self.check_clients(cluster)
             # Registers move between old and new hosts, whoever asks for it.
             harness.must(old.reconfig("apply", "recode", "rs:5,2"))
             harness.must(new.reconfig("apply", "recode", "rs:5,3"))
-            self.replace_hosts(cluster, load, ["s4", "s5"], harness.BIN_DIR)
+            self.replace_hosts(cluster, [load], ["s4", "s5"], harness.BIN_DIR)
             self.check_clients(cluster)
             load.end()
 
@@ -217,6 +225,24 @@ class Upgrades:
 
     def test_old_directories_open_whole(self) -> None:
         self.open_old_directories(decided=False)
+
+    def test_an_old_program_runs_on_the_new_library_without_relinking_and_can_use_ec(self) -> None:
+        self.assertEqual(exported_symbols(self.old) - exported_symbols(harness.BIN_DIR), set())
+        value = harness.seeded_random().randbytes(1 << 20)
+        with harness.Cluster(3, "ec:2+1", "upgrade-library", sync="none", secure=False) as cluster:
+
+            def run(*words, library=harness.BIN_DIR, stdin=b""):
+                command = ["env", f"LD_LIBRARY_PATH={library.parent}/lib", self.old / "areg", *words]
+                return harness.run(command, cluster.seeds, stdin)
+
+            self.assertEqual(len(json.loads(harness.must(run("ping", "--json")).stdout)["hosts"]), 3)
+            self.assertNotEqual(run("put", "key", "old", library=self.old).returncode, 0)
+            cluster.kill("s1")
+            harness.must(run("put", "key", stdin=value))
+            self.assertEqual(harness.must(run("get", "key")).stdout, value)
+            self.assertEqual(harness.must(run("ls")).stdout, b"key\n")
+            harness.must(run("del", "key"))
+            self.assertEqual(run("get", "key").returncode, 3)
 
     def old_python(self, cluster: harness.Cluster, *expressions: str, timeout: float = 30,
                    library: pathlib.Path | None = None) -> list[str]:

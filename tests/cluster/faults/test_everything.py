@@ -200,13 +200,6 @@ class Everything(unittest.TestCase):
         self.cluster.start_hosts(*hosts)
         self.admin("host", "add", *(f"{host}@{self.cluster.addresses[host]}" for host in hosts))
 
-    def end(self, load: harness.Load) -> None:
-        """A history shows a conflict as a failure, so the failures are taken from the loads' own counts."""
-        for result in map(self.cluster.bench_end, load.processes):
-            for kind in "read", "write", "update", "txn", "multi":
-                self.assertEqual(result[kind]["failed"] + result[kind]["unknown"], 0, (load.histories, result[kind]))
-        self.assertTrue(self.cluster.check(*load.histories)["linearizable"])
-
     def run_round(self) -> None:
         loads = [harness.Load(self.cluster, ["--prefix", f"{name}/", *flags], 1, ["--timeout", f"{PATIENCE_S}s"],
                               mix=mix, name=name, bin_dirs=[harness.BIN_DIR] * (2 if mix in "ft" else 1))
@@ -222,7 +215,7 @@ class Everything(unittest.TestCase):
             self.await_health()
             wait_for_application()
         for load in loads:
-            self.end(load)
+            load.end()
         self.application.check_and_trim()
 
     def collect_garbage(self) -> None:

@@ -13,6 +13,13 @@ from library import areg
 RELEASE = "057a0c5c92a8bfe7fd2d95a8569a9b4c8a084a78"
 LONG_KEYS = [b"long/".ljust(1020, b"x") + b"%04d" % number for number in range(12)]
 
+# The pool, the mix, and the flags of each load.
+LOADS = (
+    ("default", "a", upgrades.KEYS),
+    ("orders", "t", ["--keys", 20, "--value", 100, "--rate", 20]),
+    ("objects", "a", ["--keys", 4, "--value", "100..1MiB", "--rate", 20]),
+)
+
 
 class Application:
     """Uses every kind of data, with the programs of either release, and remembers what the cluster must hold."""
@@ -81,23 +88,33 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
         releases = self.old, harness.BIN_DIR
         with self.old_application(secure=secure) as (cluster, application):
             old, new = (cluster.with_programs(bin_dir) for bin_dir in releases)
-            load = harness.Load(cluster, upgrades.KEYS, clients=2, bin_dirs=releases)
+            loads = [harness.Load(cluster, ["--pool", pool, *flags], 2, bin_dirs=releases, mix=mix, name=pool)
+                     for pool, mix, flags in LOADS]
             for hosts, admin, code in (["s1", "s2"], new, "rs:5,2"), (["s3", "s4"], old, "rs:5,3"), (["s5"], None, ""):
                 for writer, reader in releases, reversed(releases):
                     application.write(writer)
                     application.check(reader)
-                self.replace_hosts(cluster, load, hosts, harness.BIN_DIR)
+                self.replace_hosts(cluster, loads, hosts, harness.BIN_DIR)
                 if admin:  # Data moves between old and new hosts, and the rebalancer is a new one.
                     must(admin.reconfig("pool", "set", "orders", "--code", code))
             must(new.reconfig("host", "add", *cluster.add_hosts("s6")))
             # Under load, the restarted hosts may need longer to catch up than status waits for them.
             harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts have caught up")
             self.check_clients(cluster)
-            load.end()
             for reader in releases:
                 application.check(reader)
 
-    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one(self):
+            for load in loads:
+                load.end_first()  # Old clients cannot use ec.
+            for pool, _, _ in LOADS:
+                must(new.reconfig("pool", "set", pool, "--code", "ec:3+2"))
+            cluster.kill("s1", "s2")
+            for load in loads:
+                load.wait_for_progress()
+                load.end()
+            application.check(harness.BIN_DIR)
+
+    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_all_pools_change_to_ec(self):
         self.upgrade_with_a_map(secure=False)
 
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):

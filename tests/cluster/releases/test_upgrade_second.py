@@ -46,10 +46,10 @@ class UpgradeFromSecondRelease(upgrades.FirstFormat, unittest.TestCase):
 
             load = harness.Load(cluster, ["--keys", 50, "--value", "4KiB"], clients=2, bin_dirs=(self.old,))
             (outdated,) = cluster.add_hosts("s9")
-            self.replace_hosts(cluster, load, ["s1", "s2"], harness.BIN_DIR)
+            self.replace_hosts(cluster, [load], ["s1", "s2"], harness.BIN_DIR)
             added = cluster.add_hosts("s4", "s5", "s6", "s7")
             assert_refused(added[0], "s3")
-            self.replace_hosts(cluster, load, ["s3"], harness.BIN_DIR)
+            self.replace_hosts(cluster, [load], ["s3"], harness.BIN_DIR)
 
             harness.must(new.reconfig("host", "add", *added))
             harness.must(new.reconfig("pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2))
@@ -111,6 +111,14 @@ class UpgradeFromSecondRelease(upgrades.FirstFormat, unittest.TestCase):
                 self.assertEqual(job.result(10).data, name.encode())
                 job.result().finish()
                 self.assertIn(b"record", harness.must(harness.finish(follower, 10)).stdout)
+
+    def test_the_old_python_package_works_with_the_new_library_on_ec(self) -> None:
+        with harness.Cluster(3, "ec:2+1", "upgrade-python", sync="none", transactional=True) as cluster:
+            calls = ["bool(client.put('k', b'v'))", "client.get('k')", "list(client)", "client.increment('n')",
+                     "client.log('log').append(b'')", "client.queue('jobs').push(b'job') > 0",
+                     "client.queue('jobs').take().data", "client.lock('lock').__enter__().token > 0"]
+            printed = self.old_python(cluster, *calls, library=harness.BIN_DIR)
+            self.assertEqual(printed, ["True", "b'v'", "[b'k']", "1", "1", "True", "b'job'", "True"])
 
     def test_an_old_library_shares_short_queues_and_leaves_long_ones_intact(self) -> None:
         with self.old_cluster(3, "repl:3", "upgrade-queue", decided=True) as cluster:
