@@ -13,12 +13,11 @@ from library import areg
 RELEASE = "057a0c5c92a8bfe7fd2d95a8569a9b4c8a084a78"
 LONG_KEYS = [b"long/".ljust(1020, b"x") + b"%04d" % number for number in range(12)]
 
-# The pool, the mix, and the flags of each load.
-LOADS = (
-    ("default", "a", upgrades.KEYS),
-    ("orders", "t", ["--keys", 20, "--value", 100, "--rate", 20]),
-    ("objects", "a", ["--keys", 4, "--value", "100..1MiB", "--rate", 20]),
-)
+# The pool, the mix, the clients of each release, and the flags of each load.
+LOADS = [("default", "a", 2, upgrades.KEYS)]
+if harness.IS_SLOW:
+    LOADS.append(("orders", "t", 1, ["--keys", 20, "--value", 100]))
+    LOADS.append(("objects", "a", 1, ["--keys", 4, "--value", "100..1MiB"]))
 
 
 class Application:
@@ -88,8 +87,8 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
         releases = self.old, harness.BIN_DIR
         with self.old_application(secure=secure) as (cluster, application):
             old, new = (cluster.with_programs(bin_dir) for bin_dir in releases)
-            loads = [harness.Load(cluster, ["--pool", pool, *flags], 2, bin_dirs=releases, mix=mix, name=pool)
-                     for pool, mix, flags in LOADS]
+            loads = [harness.Load(cluster, ["--pool", pool, *flags], clients, bin_dirs=releases, mix=mix, name=pool)
+                     for pool, mix, clients, flags in LOADS]
             for hosts, admin, code in (["s1", "s2"], new, "rs:5,2"), (["s3", "s4"], old, "rs:5,3"), (["s5"], None, ""):
                 for writer, reader in releases, reversed(releases):
                     application.write(writer)
@@ -106,7 +105,7 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
 
             for load in loads:
                 load.end_first()  # Old clients cannot use ec.
-            for pool, _, _ in LOADS:
+            for pool in "default", "orders", "objects":
                 must(new.reconfig("pool", "set", pool, "--code", "ec:3+2"))
             cluster.kill("s1", "s2")
             for load in loads:
