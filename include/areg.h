@@ -175,7 +175,7 @@ struct areg_options {
  *          another register). A STAT gives the size of the plaintext, but does not authenticate the value. Changes of
  *          this file take effect within a second.
  *
- * Returns at once, without waiting for a host: operations wait for the cluster, up to their deadlines.
+ * Returns at once, without waiting for a host: operations wait for the cluster, up to their timeouts.
  * A handle cannot be used after fork() in the child: its functions return AREG_EINVAL, and areg_close() only frees
  * memory. The child can open its own handles.
  * Returns  AREG_EINVAL (malformed address, file or option), AREG_EACCES (a file of keys is missing, unreadable, or
@@ -293,7 +293,8 @@ struct areg_request {
  * Cost      GET: one round of messages and one value received, two rounds when hosts disagree. PUT: two
  *           rounds, n/k values sent. DEL, STAT: no value. Outside plain pools, concurrent writers of one register
  *           take turns, which costs further rounds. In a decided pool, hosts flush in both rounds of a write, and a
- *           third round is needed if the handle has not seen the register's latest tag.
+ *           third round is needed if the handle has not seen the register's latest tag. While members of an ec
+ *           pool are down, a PUT also sends their fragments to other members, which may take a further round.
  */
 AREG_API enum areg_error areg_submit(struct areg_client *client, const struct areg_request *requests, size_t count,
                                      uint64_t *ids) AREG_MUST_USE;
@@ -375,9 +376,9 @@ typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag,
  * all fetched before the first of them is shown. `each` returns false to stop.
  *
  * The list is not a snapshot: keys being written or deleted during the call may or may not be listed.
- * Returns AREG_OK, AREG_EUNAVAIL, AREG_EACCES, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for
+ * Returns AREG_OK, AREG_EUNAVAIL, AREG_EACCES, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The timeout is for
  * each page of keys. Here, and in scans, watches, exports and reads of objects, many reads share the link: their
- * deadlines start again while the hosts deliver other replies.
+ * timeouts start again while the hosts deliver other replies.
  */
 AREG_API enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t prefix_bytes,
                                    const struct areg_op_options *options, areg_key_fn *each, void *arg) AREG_MUST_USE;
@@ -498,7 +499,7 @@ AREG_API enum areg_error areg_wait_change(struct areg_client *client, const void
 /* ---------------------------------------------------------------- coordination */
 
 /*
- * The calls of this section and the next are blocking calls built on compare-and-set. They share these rules:
+ * Updates, locks, queues and logs are blocking calls built on compare-and-set. They share these rules:
  *
  * Pools      In a plain pool they return AREG_EINVAL, and areg_detail() names the command that makes the pool
  *            transactional.
@@ -700,7 +701,10 @@ struct areg_job_status {
 /** One job; lent to the callback until it returns. Return false to stop. */
 typedef bool areg_job_fn(const struct areg_job_status *job, void *arg);
 
-/** Call `each` for all jobs, in the queue's order and as of one moment. Workers may overtake it in a backlog. */
+/**
+ * Call `each` for all jobs, in the queue's order and as of one moment. In the backlog of a long queue, jobs that
+ * workers take meanwhile may be missing.
+ */
 AREG_API enum areg_error areg_queue_list(struct areg_client *client, const void *key, size_t key_bytes,
                                          const struct areg_op_options *options, areg_job_fn *each,
                                          void *arg) AREG_MUST_USE;
@@ -822,6 +826,7 @@ AREG_API enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, siz
  * Push a job (copied) in the commit, like areg_queue_push_after(); `delay_ms` and `flags` may be 0. It never blocks.
  * The queue counts as a written key. Its changes are no conflict: the commit repeats itself until its timeout.
  * The commit gives the errors of a push, and AREG_EINVAL if the transaction also reads or writes that key.
+ * Since 0.3.0.
  */
 AREG_API enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
                                        size_t data_bytes, uint32_t delay_ms, uint32_t flags) AREG_MUST_USE;
@@ -938,7 +943,7 @@ AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *l
 /* ---------------------------------------------------------------- objects */
 
 /*
- * Objects of any size, in an object pool (docs/use/objects.md); choose it with areg_use_pool(). An object becomes
+ * Objects of up to 5 TiB, in an object pool (docs/use/objects.md); choose it with areg_use_pool(). An object becomes
  * visible all at once or not at all. A timeout applies to each step, not to the whole object.
  */
 
@@ -1044,8 +1049,8 @@ AREG_API enum areg_error areg_object_open(struct areg_client *client, const void
 AREG_API enum areg_error areg_object_read(struct areg_object *object, uint64_t offset, void *to, size_t room_bytes,
                                           size_t *read_bytes) AREG_MUST_USE;
 /**
- * Lent until the object is closed. A new object has its id only after the commit. A part shows its upload, and after
- * the commit itself as the only one of `parts`.
+ * Lent until the object is closed. A new object has its id only after the commit. For a part, the info is that of
+ * its upload; after the commit, `parts` has only this part.
  */
 AREG_API const struct areg_object_info *areg_object_info(const struct areg_object *object);
 /** Without a commit, this aborts the upload, which may take 2 s. NULL is allowed. */
@@ -1056,10 +1061,10 @@ AREG_API void areg_object_close(struct areg_object *object);
  */
 AREG_API enum areg_error areg_object_update(struct areg_client *client, const void *name, size_t name_bytes,
                                             const struct areg_object_options *options) AREG_MUST_USE;
-/** AREG_ENOTFOUND: there is no object. */
+/** Delete the object `name`. AREG_ENOTFOUND: there is none. */
 AREG_API enum areg_error areg_object_delete(struct areg_client *client, const void *name, size_t name_bytes,
                                             const struct areg_object_options *options) AREG_MUST_USE;
-/** Show, in the order of their names, all objects that exist during the whole call, and none that never does. */
+/** Call `each` for the objects, ordered by name. Those created or deleted during the call may or may not be listed. */
 AREG_API enum areg_error areg_object_list(struct areg_client *client, const struct areg_object_query *query,
                                           areg_object_fn *each, void *arg) AREG_MUST_USE;
 /** Delete the garbage of one name, or with an empty name that of the pool. `freed_bytes` may be NULL. */
@@ -1074,7 +1079,7 @@ struct areg_upload {
     struct areg_id id;
 };
 
-/** Sets `upload->id`. AREG_EBUSY: the name has 1,000 open uploads. */
+/** Begin an upload in parts, and set `upload->id`. AREG_EBUSY: the name has 1,000 open uploads. */
 AREG_API enum areg_error areg_upload_begin(struct areg_client *client, struct areg_upload *upload,
                                            const struct areg_object_options *options) AREG_MUST_USE;
 /** Like areg_object_create(), for one more attempt at this part. */
@@ -1093,7 +1098,7 @@ AREG_API enum areg_error areg_upload_parts(struct areg_client *client, const str
 AREG_API enum areg_error areg_upload_complete(struct areg_client *client, const struct areg_upload *upload,
                                               const struct areg_part *parts, size_t part_count,
                                               const struct areg_object_options *options) AREG_MUST_USE;
-/** Hosts then delete the parts. */
+/** End an upload without an object. Hosts then delete its parts. */
 AREG_API enum areg_error areg_upload_abort(struct areg_client *client, const struct areg_upload *upload,
                                            const struct areg_object_options *options) AREG_MUST_USE;
 /** Like areg_object_list(), for open uploads in parts. A limit may end it between two uploads of one name. */
@@ -1301,7 +1306,7 @@ AREG_API enum areg_error areg_call_write(struct areg_client *client, struct areg
 /** As areg_object_commit(). */
 AREG_API enum areg_error areg_call_commit(struct areg_client *client, struct areg_call *call,
                                           const struct areg_object_options *options) AREG_MUST_USE;
-/** The call pauses with some of the bytes from `offset` on, perhaps more than wanted; with none only at the end. */
+/** Read from `offset` on. The call may pause with more or fewer bytes than wanted; 0 bytes mean the object's end. */
 AREG_API enum areg_error areg_call_read(struct areg_client *client, struct areg_call *call, uint64_t offset,
                                         uint64_t wanted_bytes) AREG_MUST_USE;
 /**
@@ -1528,7 +1533,7 @@ AREG_API void areg_session_note(struct areg_session *session, const void *key, s
 AREG_API void areg_session_include(struct areg_session *session);
 /** Print the token that continues this session, in base64; returns `text`. */
 AREG_API const char *areg_session_token(const struct areg_session *session, char text[AREG_SESSION_TEXT_BYTES]);
-/** NULL is allowed. */
+/** Free a session. NULL is allowed. */
 AREG_API void areg_session_free(struct areg_session *session);
 
 /**
@@ -1536,6 +1541,13 @@ AREG_API void areg_session_free(struct areg_session *session);
  * write the earliest first. This never fails an operation. A call keeps the deadline of its beginning.
  */
 AREG_API void areg_due_set(struct areg_client *client, uint32_t due_ms);
+/** The handle's default timeout, from its options or its settings file. Since 0.3.0. */
+AREG_API uint32_t areg_timeout_ms(const struct areg_client *client);
+/**
+ * For many gets at once, whose values wait behind each other on a slow link. With `is_bulk`, the timeouts of the
+ * handle's later gets start again while the hosts deliver other values, as in areg_scan(). Since 0.3.0.
+ */
+AREG_API void areg_bulk_set(struct areg_client *client, bool is_bulk);
 
 /* ---------------------------------------------------------------- counters */
 

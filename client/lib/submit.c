@@ -475,6 +475,16 @@ void areg_due_set(struct areg_client *client, uint32_t due_ms)
     client->due_ns = due_ms == 0 || due_ms == AREG_FOREVER ? 0 : handle_deadline_ns(client, due_ms);
 }
 
+uint32_t areg_timeout_ms(const struct areg_client *client)
+{
+    return client->timeout_ms;
+}
+
+void areg_bulk_set(struct areg_client *client, bool is_bulk)
+{
+    client->reads_batches = is_bulk;
+}
+
 enum areg_error areg_cancel(struct areg_client *client, uint64_t id)
 {
     const struct ticket *ticket = ticket_find(client, id);

@@ -1,5 +1,5 @@
 /*
- * The blocking functions of areg.h for transactions: each begins a call, and waits for it.
+ * The functions of areg.h for transactions. Each blocking one begins a call, and waits for it.
  */
 #include "client/lib/calls.h"
 
@@ -39,6 +39,45 @@ enum areg_error areg_txn_save(struct areg_txn *txn, struct areg_value **saved)
         return error;
     *saved = value_of_pieces(&bytes, 1);
     return *saved ? AREG_OK : transaction_detail(txn, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+}
+
+struct areg_txn *areg_txn_ref(struct areg_txn *txn)
+{
+    return transaction_ref(txn);
+}
+
+void areg_txn_free(struct areg_txn *txn)
+{
+    transaction_unref(txn);
+}
+
+const char *areg_txn_detail(const struct areg_txn *txn)
+{
+    return txn->detail;
+}
+
+/* ---------------------------------------------------------------- writing */
+
+enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                             size_t data_bytes, uint64_t ttl_ms)
+{
+    return transaction_put(txn, key, key_bytes, data, data_bytes, ttl_ms);
+}
+
+enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes)
+{
+    return transaction_del(txn, key, key_bytes);
+}
+
+enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                              size_t data_bytes, uint32_t delay_ms, uint32_t flags)
+{
+    return transaction_push(txn, key, key_bytes, data, data_bytes, delay_ms, flags);
+}
+
+enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes)
+{
+    return transaction_set_reply(txn, data, data_bytes);
 }
 
 /* ---------------------------------------------------------------- reads */

@@ -61,14 +61,14 @@ static void fill(const struct orders *orders, struct clerk *clerk, struct areg_t
     const struct order *order = &orders->orders[clerk->order];
     char key[16];
     const int key_bytes = snprintf(key, sizeof key, ORDER_PREFIX "%c", 1 + (int)clerk->order);
-    CHECK(areg_txn_put(txn, key, (size_t)key_bytes, "", 0, 0) == AREG_OK);
+    CHECK(transaction_put(txn, key, (size_t)key_bytes, "", 0, 0) == AREG_OK);
     if (order->reads_stock)
-        CHECK(areg_txn_put(txn, "stock", 5, &clerk->order, sizeof clerk->order, 0) == AREG_OK);
+        CHECK(transaction_put(txn, "stock", 5, &clerk->order, sizeof clerk->order, 0) == AREG_OK);
     for (uint32_t i = 0; i < order->job_count; i++) {
         const struct order_job *job = &order->jobs[i];
         const char *queue = queue_names[job->queue];
         const uint32_t data[JOB_BYTES_MAX / sizeof(uint32_t)] = {clerk->order * JOBS_PER_ORDER_MAX + i};
-        CHECK(areg_txn_push(txn, queue, strlen(queue), data, job->data_bytes, job->delay_ms, orders->push_flags) ==
+        CHECK(transaction_push(txn, queue, strlen(queue), data, job->data_bytes, job->delay_ms, orders->push_flags) ==
               AREG_OK);
     }
     clerk->is_committing = true;
@@ -104,7 +104,7 @@ static void take_commit(const struct sim_call *call, struct clerk *clerk)
     const bool has_committed = !result->error && (clerk->is_committing || result->is_repeat);
     order->has_committed |= has_committed;
     order->call_count -= !has_committed && result->error != AREG_EMAYBE;
-    areg_txn_free(clerk->loaded);
+    transaction_unref(clerk->loaded);
     clerk->loaded = NULL;
 }
 
@@ -139,7 +139,7 @@ static void ask_order(struct sim *sim, struct orders *orders, struct clerk *cler
     CHECK(transaction_create(NULL, (struct slice){0}, &first) == AREG_OK);
     fill(orders, clerk, first);
     CHECK(transaction_save(first, &saved) == AREG_OK && transaction_create(NULL, saved, &clerk->loaded) == AREG_OK);
-    areg_txn_free(first);
+    transaction_unref(first);
     slice_unref(&saved);
     request->txn = clerk->loaded;
 }

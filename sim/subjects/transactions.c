@@ -85,7 +85,7 @@ void transactions_fini(struct sim *sim)
     for (unsigned i = 0; i < SIM_CLIENT_MAX; i++)
         slice_unref(&txns->open[i].value);
     slice_unref(&txns->saved);
-    areg_txn_free(txns->loaded);
+    transaction_unref(txns->loaded);
     txn_log_fini(&txns->log);
 }
 
@@ -163,14 +163,14 @@ static void add_writes(struct sim *sim, struct open_txn *open, struct areg_txn *
         if (open->plan.puts >> key & 1) {
             struct slice value = txn_log_write(sim, log, open->try, key, HISTORY_WRITE);
             const uint64_t ttl_ms = txn_log_record(log, log->record_count)->ttl_ms;
-            CHECK(areg_txn_put(txn, name->text, name->text_bytes, value.at, value.bytes, ttl_ms) == AREG_OK);
+            CHECK(transaction_put(txn, name->text, name->text_bytes, value.at, value.bytes, ttl_ms) == AREG_OK);
             slice_unref(&value);
         } else if (open->plan.deletes >> key & 1) {
             txn_log_write(sim, log, open->try, key, HISTORY_DELETE);
-            CHECK(areg_txn_del(txn, name->text, name->text_bytes) == AREG_OK);
+            CHECK(transaction_del(txn, name->text, name->text_bytes) == AREG_OK);
         }
     }
-    CHECK(areg_txn_reply(txn, &open->try, sizeof open->try) == AREG_OK);
+    CHECK(transaction_set_reply(txn, &open->try, sizeof open->try) == AREG_OK);
     txn_log_try(log, open->try)->request = open->plan.request;
     open->is_committing = true;
 }
@@ -522,7 +522,7 @@ static void check(struct sim *sim, struct sim_call *call)
         return;
     if (kind != AREG_CALL_TXN_COMMIT && !result->error)
         CHECK(transaction_save(txns->loaded, &txns->saved) == AREG_OK);
-    areg_txn_free(txns->loaded);
+    transaction_unref(txns->loaded);
     txns->loaded = NULL;
 }
 

@@ -64,6 +64,13 @@ for program in "$prefix"/bin/*; do
     env -u LD_LIBRARY_PATH "$program" --version | grep -qF "$version" || fail "$program does not say its version"
 done
 
+# A program's own copy of a public function would misread the structs of a library of another release.
+for program in "$prefix"/bin/{areg,areg-lab,areg-s3}; do
+    if nm --defined-only "$program" | grep ' T areg_'; then
+        fail "$program has its own copy of these functions of libareg.so"
+    fi
+done
+
 # The programs and the library are hardened. A build without optimisation cannot have _FORTIFY_SOURCE.
 marks=(GNU_RELRO BIND_NOW 'Type: +DYN' __stack_chk_fail)
 flags=(-fstack-protector-strong -fstack-clash-protection)

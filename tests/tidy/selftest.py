@@ -72,6 +72,7 @@ PLANTED = [
     ("order", header("sim/a.h", '#include "net/socket/loop.h"\n'), "must not include net/socket/"),
     ("order", including("client/lib/a.h", "client/cli/b.h"), "client/cli/"),
     ("order", including("client/engine/a.h", "client/lib/b.h"), "client/lib/"),
+    ("order", including("client/cli/a.h", "client/lib/b.h"), "use areg.h"),
     ("order", including("reconfig/cli/a.h", "server/store/b.h"), "admins and hosts"),
     ("order", including("server/daemon/a.h", "reconfig/plan/b.h"), "comes after it"),
     ("order", including("lab/a.h", "client/cli/commands/b.h"), "nothing may include"),

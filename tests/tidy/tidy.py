@@ -174,6 +174,8 @@ def why_forbidden(tree, path, header):
         return f"{folder}/ must not include {other}/, which comes after it in CMakeLists.txt"
     if (folder.split("/")[0], other.split("/")[0]) == ("reconfig", "server"):
         return f"{folder}/ must not include {other}/: admins and hosts share only what comes before both"
+    if re.match(r"(client/(cli|s3)|lab)/", path) and other == "client/lib" and header != "client/lib/where.h":
+        return f"{folder}/ runs on libareg.so, whose structs change between releases; use areg.h"
     if tree.is_pure(path) and not tree.is_pure(header) and not matches_any(IMPURE_FILES, path):
         return f"{folder}/ is pure, so it must not include {other}/"
     return None

@@ -644,7 +644,7 @@ static void try_begin(struct machine *machine)
         txn->state->locks_smallest_first = last->state->locks_smallest_first;
         txn->state->timer_ms = last->state->timer_ms;
     }
-    areg_txn_free(last);
+    transaction_unref(last);
     txn->hold = starving_use_holds(machine);
     machine->result.txn = txn;
     machine->result.count = 0;
@@ -700,7 +700,7 @@ static void call_begin(struct machine *machine, struct areg_txn *txn)
     enum areg_error error = transaction_check(txn);
     if (kind == AREG_CALL_TXN_COMMIT && txn->deadline_ns)
         error = transaction_detail(txn, AREG_EINVAL, "this transaction is committed when its function returns");
-    machine->result.txn = areg_txn_ref(txn);
+    machine->result.txn = transaction_ref(txn);
     if (error && (kind != AREG_CALL_TXN_COMMIT || error != AREG_ESTALE)) {
         finish(machine, error, txn->detail);
         return;
@@ -743,7 +743,7 @@ void transact_fini(struct machine *machine)
         machine->result.txn->failure = AREG_ECANCELED;
         machine->result.txn->is_busy = false;
     }
-    areg_txn_free(machine->result.txn);
+    transaction_unref(machine->result.txn);
     for (size_t i = 0; i < transact->read_count; i++)
         slice_unref(&transact->reads[i]);
     slice_unref(&transact->request);

@@ -13,11 +13,6 @@
 _Static_assert(AREG_TXN_KEYS_MAX == TXN_KEY_COUNT_MAX && AREG_TXN_BYTES_MAX == TXN_VALUE_BYTES_MAX,
                "areg.h states the limits");
 
-const char *areg_txn_detail(const struct areg_txn *txn)
-{
-    return txn->detail;
-}
-
 enum areg_error transaction_check(struct areg_txn *txn)
 {
     if (txn->is_busy)
@@ -49,20 +44,20 @@ static enum areg_error change(struct areg_txn *txn, struct slice key, struct txn
     return transaction_detail(txn, error, detail);
 }
 
-enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
-                             size_t data_bytes, uint64_t ttl_ms)
+enum areg_error transaction_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                size_t data_bytes, uint64_t ttl_ms)
 {
     const struct txn_value value = {.exists = true, .bytes = slice_borrow(data, data_bytes), .ttl_ms = ttl_ms};
     return change(txn, slice_borrow(key, key_bytes), value);
 }
 
-enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes)
+enum areg_error transaction_del(struct areg_txn *txn, const void *key, size_t key_bytes)
 {
     return change(txn, slice_borrow(key, key_bytes), (struct txn_value){0});
 }
 
-enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
-                              size_t data_bytes, uint32_t delay_ms, uint32_t flags)
+enum areg_error transaction_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                 size_t data_bytes, uint32_t delay_ms, uint32_t flags)
 {
     const enum areg_error error = transaction_check(txn);
     if (error)
@@ -96,7 +91,7 @@ enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_
     return AREG_OK;
 }
 
-enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes)
+enum areg_error transaction_set_reply(struct areg_txn *txn, const void *data, size_t data_bytes)
 {
     const enum areg_error error = transaction_check(txn);
     if (error)
@@ -141,7 +136,7 @@ static enum areg_error load_job(struct areg_txn *txn, struct bytes_reader *reade
     const uint8_t flags = bytes_get_u8(reader);
     const struct slice data = bytes_get_slice(reader, bytes_get_u32(reader));
     const enum areg_error error =
-        reader->failed ? AREG_EINVAL : areg_txn_push(txn, key.at, key.bytes, data.at, data.bytes, delay_ms, flags);
+        reader->failed ? AREG_EINVAL : transaction_push(txn, key.at, key.bytes, data.at, data.bytes, delay_ms, flags);
     return error == AREG_ETOOBIG ? AREG_EINVAL : error;
 }
 
@@ -190,7 +185,7 @@ static enum areg_error load(struct areg_txn *txn, struct slice saved)
     enum areg_error error = txn_load(txn->state, keys);
     for (reader = bytes_reader_on(jobs.at, jobs.bytes); !error && reader.left_bytes > 0;)
         error = load_job(txn, &reader);
-    return error ? error : areg_txn_reply(txn, reply.at, reply.bytes);
+    return error ? error : transaction_set_reply(txn, reply.at, reply.bytes);
 }
 
 enum areg_error transaction_create(struct areg_client *client, struct slice saved, struct areg_txn **txn)
@@ -204,19 +199,19 @@ enum areg_error transaction_create(struct areg_client *client, struct slice save
     made->state = txn_create();
     const enum areg_error error = !made->state ? AREG_ENOMEM : saved.at ? load(made, saved) : AREG_OK;
     if (error)
-        areg_txn_free(made);
+        transaction_unref(made);
     else
         *txn = made;
     return error;
 }
 
-struct areg_txn *areg_txn_ref(struct areg_txn *txn)
+struct areg_txn *transaction_ref(struct areg_txn *txn)
 {
     txn->reference_count++;
     return txn;
 }
 
-void areg_txn_free(struct areg_txn *txn)
+void transaction_unref(struct areg_txn *txn)
 {
     if (!txn || atomic_fetch_sub(&txn->reference_count, 1) > 1)
         return;

@@ -43,6 +43,19 @@ static inline enum areg_error transaction_detail(struct areg_txn *txn, enum areg
     return error;
 }
 
+/*
+ * areg_txn_put() and its like. The public names belong to libareg alone: areg-lab contains this code for its simulator,
+ * and would otherwise run it on the transactions of a library of another release.
+ */
+enum areg_error transaction_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                size_t data_bytes, uint64_t ttl_ms) MUST_USE;
+enum areg_error transaction_del(struct areg_txn *txn, const void *key, size_t key_bytes) MUST_USE;
+enum areg_error transaction_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                 size_t data_bytes, uint32_t delay_ms, uint32_t flags) MUST_USE;
+enum areg_error transaction_set_reply(struct areg_txn *txn, const void *data, size_t data_bytes) MUST_USE;
+struct areg_txn *transaction_ref(struct areg_txn *txn);
+void transaction_unref(struct areg_txn *txn);
+
 /** AREG_OK if the transaction can go on; otherwise an error with a detail. */
 enum areg_error transaction_check(struct areg_txn *txn) MUST_USE;
 /** The reply as the application has set it; lent. */

@@ -4,7 +4,6 @@
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/doubts.h"
 #include "client/cli/commands/object.h"
-#include "client/lib/handle.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -254,7 +253,7 @@ static void run_group(struct batch *batch)
         put_expiring(batch);
     else
         run_operations(batch);
-    pace_end_round(&batch->pace, clock_now_ns() - begin_ns, batch->client->timeout_ms);
+    pace_end_round(&batch->pace, clock_now_ns() - begin_ns, areg_timeout_ms(batch->client));
     if (batch->op == AREG_GET)
         size_next_gets(batch);
     const bool is_refused = batch->tried_count == 0 && batch->count > 0 &&
@@ -302,7 +301,7 @@ static bool add(struct batch *batch, const struct input_item *given, struct areg
 
 static bool batch_init(struct batch *batch, const struct call *call, struct areg_client *client, enum areg_op op)
 {
-    client->reads_batches = true;
+    areg_bulk_set(client, true);
     *batch = (struct batch){
         .call = call,
         .client = client,

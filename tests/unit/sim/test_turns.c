@@ -72,7 +72,7 @@ static struct areg_key account(const struct stage *stage, uint64_t index)
 
 static void put_account(struct areg_txn *txn, struct areg_key key)
 {
-    assert_int_equal(areg_txn_put(txn, key.key, key.key_bytes, "1", 1, 0), AREG_OK);
+    assert_int_equal(transaction_put(txn, key.key, key.key_bytes, "1", 1, 0), AREG_OK);
 }
 
 /* A transfer reads its two accounts one after the other. */
@@ -113,7 +113,7 @@ static void take_result(struct sim *sim, struct sim_call *call)
     actor->failed_count += has_failed;
     actor->call_index = has_failed ? 0 : (actor->call_index + 1) % call_count;
     actor->done_count += !has_failed && actor->call_index == 0;
-    areg_txn_free(actor->txn);
+    transaction_unref(actor->txn);
     actor->txn = NULL;
 }
 
@@ -223,7 +223,7 @@ static struct counts run(struct load load)
         counts.rivals += i == SLOW ? 0 : stage->actors[i].done_count;
         counts.failed += stage->actors[i].failed_count;
         counts.message_count += client_counters(sim->clients[i].engine)->messages_sent;
-        areg_txn_free(stage->actors[i].txn);
+        transaction_unref(stage->actors[i].txn);
     }
     sim_destroy(sim);
     free(stage);

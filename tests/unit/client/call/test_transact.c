@@ -1,6 +1,7 @@
 /*
  * What a transaction with a request key does after a commit with an unknown outcome. The test answers each operation.
  */
+#include "client/call/coordination/transaction.h"
 #include "client/call/machine.h"
 
 #include <setjmp.h>
@@ -48,7 +49,7 @@ static enum areg_error give_up_after_maybe(bool has_locks)
     assert_int_equal(machine_init(&machine, &request, &options, now), AREG_OK);
     drive(&machine, 0);
     if (has_locks)
-        assert_int_equal(areg_txn_put(machine.result.txn, "k", 1, "v", 1, 0), AREG_OK);
+        assert_int_equal(transaction_put(machine.result.txn, "k", 1, "v", 1, 0), AREG_OK);
     machine_continue(&machine, now, AREG_WRITE, (struct slice){0});
     drive(&machine, has_locks ? 3 : 1);
     assert_int_equal(machine.result.state, AREG_CALL_PAUSED);
@@ -79,7 +80,7 @@ static void a_request_key_that_may_have_expired_shows_nothing(void **state)
     struct machine machine;
     assert_int_equal(machine_init(&machine, &request, &options, now), AREG_OK);
     drive(&machine, 0);
-    assert_int_equal(areg_txn_put(machine.result.txn, "k", 1, "v", 1, 0), AREG_OK);
+    assert_int_equal(transaction_put(machine.result.txn, "k", 1, "v", 1, 0), AREG_OK);
     machine_continue(&machine, now, AREG_WRITE, (struct slice){0});
     now.now_ns += request.ttl_ms * 1000000;
     drive(&machine, 3);
