@@ -476,6 +476,13 @@ static enum areg_error validate_security(const struct settings *settings, char w
         return contradict(settings, SETTING_SECURITY_ALLOW, why, NEEDS_SECRET);
     if (seeds_have_key(settings->join))
         return contradict(settings, SETTING_JOIN, why, "with the key of a seed " NEEDS_SECRET);
+    const char *key_text = getenv("AREG_SECURITY_SECRET_TEXT");
+    if (key_text && key_text[0]) {
+        snprintf(why, CONF_WHY_BYTES,
+                 "only the entry point of the container image reads AREG_SECURITY_SECRET_TEXT, so this host would be "
+                 "open to everybody: run areg-entrypoint aregd, or give --secret FILE");
+        return AREG_EINVAL;
+    }
     return AREG_OK;
 }
 

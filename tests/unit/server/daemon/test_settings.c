@@ -201,6 +201,17 @@ static void security_settings_must_not_contradict_each_other(void **state)
     assert_contains(why, "join with the key of a seed needs a key for this host");
 }
 
+static void a_key_for_the_entry_point_of_the_image_never_leaves_a_host_open(void **state)
+{
+    struct settings settings;
+    char why[CONF_WHY_BYTES];
+    setenv("AREG_SECURITY_SECRET_TEXT", "key", 1);
+    const enum areg_error error = load_text(state, MINIMAL, &settings, why);
+    unsetenv("AREG_SECURITY_SECRET_TEXT");
+    assert_int_equal(error, AREG_EINVAL);
+    assert_contains(why, "would be open to everybody");
+}
+
 static void key_files_lie_beside_the_settings_and_a_first_key_needs_a_restart(void **state)
 {
     struct settings without;
@@ -373,6 +384,7 @@ int main(void)
         CASE(settings_of_later_versions_are_refused_not_ignored),
         CASE(the_metrics_are_served_on_loopback_unless_a_host_is_given),
         CASE(security_settings_must_not_contradict_each_other),
+        CASE(a_key_for_the_entry_point_of_the_image_never_leaves_a_host_open),
         CASE(key_files_lie_beside_the_settings_and_a_first_key_needs_a_restart),
         CASE(a_host_is_in_genesis_or_joins),
         CASE(broken_files_are_told_with_their_line),
