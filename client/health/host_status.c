@@ -13,7 +13,6 @@
 /** The status, and the figures that only serve to derive others. */
 struct decoding {
     struct host_status status;
-    struct json_field version;
     struct json_field genesis;
     struct json_field fence;
     struct json_field limited_by;
@@ -41,7 +40,7 @@ struct row {
 #define AT(member) offsetof(struct decoding, member)
 
 static const struct row ROWS[] = {
-    {FIGURE_VERSION, ROW_TEXT, AT(version), NULL},
+    {FIGURE_VERSION, ROW_TEXT, AT(status.version), NULL},
     {FIGURE_CAN_DECIDE, ROW_EQUALS, AT(status.can_decide), "true"},
     {FIGURE_CAN_COMPACT, ROW_EQUALS, AT(status.can_compact), "true"},
     {FIGURE_HANDOFF_BYTES, ROW_PRESENT, AT(status.can_hand_off), NULL},
@@ -239,7 +238,7 @@ static void derive(struct decoding *decoding)
     char key[PUBLIC_KEY_TEXT_BYTES];
 
     /* No figure shows these capabilities of 0.2.0. */
-    const bool is_early = begins_with(&decoding->version, "0.0.") || begins_with(&decoding->version, "0.1.");
+    const bool is_early = begins_with(&status->version, "0.0.") || begins_with(&status->version, "0.1.");
     status->can_rescue = !is_early;
     status->shows_every_move = !is_early;
 

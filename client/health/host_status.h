@@ -33,6 +33,7 @@ enum host_security {
  * functions below read them. The `text` of a missing one is NULL.
  */
 struct host_status {
+    struct json_field version;
     /* What its release can do. */
     bool can_decide;       /* serve decided pools */
     bool can_compact;      /* serve transactional pools */

@@ -224,6 +224,8 @@ static void advise_on_code(struct change_estimate *estimate, const struct map_po
              "pool %s stores %.2f bytes for each byte; values written during an outage take %.2f more for each member "
              "that is down, until it has caught up",
              pool->pool.name, plan_stored_factor(code), plan_outage_factor(code));
+    if (code_hands_off(code) && before && !code_hands_off(before->pool.code))
+        note(estimate, "clients and gateways before release 0.3.0 cannot use pool %s afterwards", pool->pool.name);
 }
 
 static void advise_on_pool(struct change_estimate *estimate, const struct map_pool *pool)

@@ -7,6 +7,7 @@
 #include "reconfig/run/tombstones.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 enum { FENCE_WHY_BYTES_MAX = 2048 };
 
@@ -234,6 +235,26 @@ static void print_handoffs(FILE *to, const struct cluster_view *view)
                 units_print_bytes(bytes, text));
 }
 
+/* During an upgrade, these are the hosts that still need a restart. */
+static void print_older_releases(FILE *to, const struct cluster_view *view)
+{
+    char newest[32] = "";
+    char version[sizeof newest];
+    unsigned count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (status_copy_text(&host->status.version, version, sizeof version) && strverscmp(version, newest) > 0)
+            memcpy(newest, version, sizeof newest);
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!status_copy_text(&host->status.version, version, sizeof version) || strcmp(version, newest) == 0)
+            continue;
+        if (count++ == 0)
+            fprintf(to, "note: not yet upgraded to release %s:", newest);
+        fprintf(to, " %s", host->id.text);
+    }
+    if (count > 0)
+        fputc('\n', to);
+}
+
 void findings_print_warnings(FILE *to, const struct cluster *cluster, const struct cluster_view *view)
 {
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
@@ -263,4 +284,5 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
         warn_of_cuts(to, view, host);
     }
     print_handoffs(to, view);
+    print_older_releases(to, view);
 }

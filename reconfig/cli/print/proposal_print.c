@@ -76,7 +76,7 @@ static void print_switch(const struct plan *plan, FILE *to)
             plan->wanted.kind >= POOL_TRANSACTIONAL
                 ? "transactional pool: it has compare-and-set and expiry, and deletes free their space"
                 : "decided pool: of several conditional writes on one base, exactly one succeeds");
-    if (plan->base.kind == POOL_PLAIN)
+    if (plan->wanted.kind == POOL_DECIDED)
         fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n",
                 "writes");
     fprintf(to, "  %-10s of releases before %s get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients",
@@ -120,6 +120,8 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
         fprintf(to, "  %-10s %u -> %u\n", "delta", plan->base.delta, plan->wanted.delta);
     if (plan_is_switch(plan))
         print_switch(plan, to);
+    if (code_hands_off(plan->wanted.code) && !code_hands_off(plan->base.code))
+        fprintf(to, "  %-10s and gateways before release 0.3.0 cannot use this pool afterwards\n", "clients");
     if (plan->wanted.kind >= POOL_TRANSACTIONAL)
         fprintf(to, "  %-10s the tombstones of deleted keys\n", "drops");
 }

@@ -132,11 +132,13 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             (outdated,) = cluster.add_hosts("s9")
             self.restart(cluster, harness.BIN_DIR, "s1", "s2", "s3", "s4")
             harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts serve")
+            self.assertRegex(new.reconfig("status").stdout, rb"not yet upgraded to release [0-9.]+: s5\n")
             assert_refused("s5", *recode)
             assert_refused("s5", "pool", "create", "new", "--code", "ec:2+1", "--on", "s1,s2,s3")
             self.restart(cluster, harness.BIN_DIR, "s5")
             harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts serve")
-            must(new.reconfig(*recode))
+            self.assertNotIn(b"upgraded", new.reconfig("status").stdout)
+            self.assertIn(b"before release 0.3.0 cannot use pool orders", must(new.reconfig(*recode)).stderr)
             must(new.reconfig("pool", "create", "new", "--code", "ec:2+1", "--plain", "--shards", 1))
             must(new.reconfig("pool", "set", "default", "--code", "ec:4+1"))
             assert_refused("s9", "host", "add", outdated)
@@ -153,6 +155,11 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             application.check(harness.BIN_DIR)
             must(new.reconfig("pool", "set", "orders", "--code", "rs:5,3"))
             application.check(self.old)
+
+    def test_a_plan_without_a_map_also_says_that_ec_shuts_old_clients_out(self):
+        with harness.Cluster(3, "repl:3", "upgrade-plan", sync="none") as cluster:
+            self.assertIn(b"before release 0.3.0", must(cluster.reconfig("plan", "recode", "ec:2+1")).stdout)
+            self.assertNotIn(b"before release", must(cluster.reconfig("plan", "recode", "rs:3,1")).stdout)
 
     def test_old_directories_with_a_map_and_objects_open_whole(self):
         with self.old_application() as (cluster, application):
