@@ -378,7 +378,7 @@ static enum exit_code run_exp(struct call *call)
     const struct flag flags[] = {
         {"dir", 'o', FLAG_TEXT, &exp.dir, "DIR", "directory for the results (default: ./areg-experiments/NAME-TIME)", 0,
          0},
-        {"set", 0, FLAG_TEXTS, &exp.sets, "NAME=VALUE", "replace a setting or a sweep of the file; may be repeated", 0,
+        {"set", 0, FLAG_TEXTS, &exp.sets, "NAME=VALUE", "give a setting or a sweep one value; may be repeated", 0,
          EXPERIMENT_SET_MAX},
         {"full", 0, FLAG_SWITCH, &exp.options.is_full, NULL, "all values of the sweeps, and all repeats; takes hours",
          0, 0},

@@ -289,7 +289,8 @@ void bench_report_text(const struct bench_result *result, FILE *to)
                 result->total.kinds[LOAD_TRANSFER].conflict_count, result->total.kinds[LOAD_MULTI_READ].conflict_count);
     const bool uses_calls = load_uses_calls(result->options);
     if (uses_calls && result->total.bytes_read > 0)
-        fprintf(to, "  a read took %.2f values received\n", costs.values_received_per_read);
+        fprintf(to, "  a read took %.2f values received%s\n", costs.values_received_per_read,
+                result->total.bytes_written > 0 ? ", including the gets that the writes made" : "");
     if (uses_calls && result->total.bytes_written > 0)
         fprintf(to, "  a write took %.2f values sent\n", costs.values_sent_per_write);
     if (!uses_calls && result->counters.values[AREG_COUNT_READS])

@@ -518,7 +518,7 @@ static enum exit_code run_bench(struct call *call)
         {"value", 0, FLAG_TEXT, &bench.value, "SIZE", "size of a value, or a range: \"4KiB..1MiB\" (default: 4KiB)", 0,
          0},
         {"dist", 0, FLAG_TEXT, &bench.distribution, "DIST",
-         "which keys: uniform, in-turn, latest or zipf:0.99 (default: that of the mix)", 0, 0},
+         "which keys: uniform, in-turn, latest, or zipf:THETA up to 10 (default: that of the mix)", 0, 0},
         {"clients", 0, FLAG_COUNT, &bench.client_count, "N", "threads, each with a handle (default: 4)", 0,
          LOAD_CLIENT_COUNT_MAX},
         {"readers", 0, FLAG_COUNT, &bench.reader_count, "N", "more threads, which only read (default: 0)", 0,
@@ -573,7 +573,7 @@ const struct command command_bench = {
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"
                 "  areg-lab bench --mix a --rate 500 --depth 64 --run 10s --csv load.csv\n"
                 "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n"
-                "  areg-lab bench --mix a --logs 16 --tags 8 --value 1KiB\n"
+                "  areg-lab bench --mix a --prefix meta/ --logs 16 --tags 8 --value 1KiB\n"
                 "  areg-lab bench --pool objects --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
     .timeout_ms = 5000,
     .run = run_bench,

@@ -199,10 +199,11 @@ class Readme(unittest.TestCase):
         script = "\n".join(commands_on_a_cluster())
         up = re.search(r'eval "\$\(areg-lab up -n 5 (--code \S+) (.*)\)"', script)
         (init,) = boxes(README.split("\n## Five minutes\n")[1], "sh")[1].splitlines()
-        self.assertEqual(init, f"areg-reconfig init {up[2]} 10.0.0.{{1..5}}")
+        self.assertEqual(init, f"areg-reconfig init --code ec:3+2 {up[2]} 10.0.0.{{1..5}}")
+        init = init.replace("--code ec:3+2", up[1])  # The script recodes.
         addresses = [f"127.0.0.1:{harness.free_port()}" for _ in range(5)]
         variables, servers = self.follow_init(
-            init.replace("10.0.0.{1..5}", " ".join([up[1], "--shards 4 --metrics none", *addresses])))
+            init.replace("10.0.0.{1..5}", " ".join(["--shards 4 --metrics none", *addresses])))
 
         added = []
         for host in "s6", "s7":
