@@ -187,7 +187,7 @@ class Compiled(unittest.TestCase):
 @slow
 class BareDebian(unittest.TestCase):
     # What the fragments at the end of the page take for granted.
-    BEFORE_FRAGMENTS = "import contextlib; client = other = areg.Client(); client['users/ann'] = b'1'\n"
+    BEFORE_FRAGMENTS = "import contextlib; client = other = areg.Client(); client['users/ann/age'] = b'1'\n"
     BEFORE_OBJECTS = "import shutil; client = areg.Client(pool='objects')\n"
 
     def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
