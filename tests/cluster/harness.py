@@ -492,7 +492,8 @@ class Cluster(Clients):
 class Load:
     """Several processes that read and write, and record what they see, until end()."""
 
-    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR), mix="a", name="load"):
+    def __init__(self, cluster, keys, clients=3, flags=(), bin_dirs=(BIN_DIR, BIN_DIR), mix="a", name="load",
+                 start_seconds_max=20):
         """keys: flags of bench that say which there are; flags: others; bin_dirs: where each process's program is."""
         self._cluster = cluster
         self._client_count = clients
@@ -509,7 +510,7 @@ class Load:
             for i, (bin_dir, history) in enumerate(zip(bin_dirs, self.histories))
         ]  # fmt: skip
         for history in self.histories:
-            wait_for_progress(history, ["read"])  # there is none while keys are written for the first time
+            wait_for_progress(history, ["read"], start_seconds_max)  # there is none before all keys are written
 
     def wait_for_progress(self, seconds_max=20):
         """Until every process has read and written something that it had not begun yet."""

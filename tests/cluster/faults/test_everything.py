@@ -10,6 +10,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import shutil
+import statistics
 import sys
 import threading
 import time
@@ -202,7 +203,8 @@ class Everything(unittest.TestCase):
 
     def run_round(self) -> None:
         loads = [harness.Load(self.cluster, ["--prefix", f"{name}/", *flags], 1, ["--timeout", f"{PATIENCE_S}s"],
-                              mix=mix, name=name, bin_dirs=[harness.BIN_DIR] * (2 if mix in "ft" else 1))
+                              mix=mix, name=name, bin_dirs=[harness.BIN_DIR] * (2 if mix in "ft" else 1),
+                              start_seconds_max=PATIENCE_S)
                  for name, mix, flags in LOADS]
         change, fault = next(self.pairs)
         host_count = 1 if change == self.recode else 2
@@ -245,16 +247,19 @@ class Everything(unittest.TestCase):
                 self.application.check(client)
 
     def run_half(self, seconds: float) -> dict[str, int]:
-        """Returns the largest sizes after any of its rounds."""
-        peaks: dict[str, int] = {}
+        """
+        Returns the largest sizes after any of its rounds, but the median for the disks: freed blocks return to the file
+        system only after 10 to 20 s, so single rounds differ by a factor of two.
+        """
+        rounds = []
         until = time.monotonic() + seconds
         while time.monotonic() < until:
             self.run_round()
             self.collect_garbage()
-            sizes = self.measure()
-            print(sizes, file=sys.stderr)
-            peaks = {name: max(size, peaks.get(name, 0)) for name, size in sizes.items()}
-        return peaks
+            rounds.append(self.measure())
+            print(rounds[-1], file=sys.stderr)
+        peaks = {name: max(sizes[name] for sizes in rounds) for name in rounds[0]}
+        return peaks | {"disks": statistics.median_low(sizes["disks"] for sizes in rounds)}
 
     def test_nothing_fails_or_grows_under_faults_and_changes(self) -> None:
         seconds = harness.load_seconds(90)
@@ -263,7 +268,7 @@ class Everything(unittest.TestCase):
             first, second = self.run_half(seconds), self.run_half(seconds)
             self.restore()
         growth = {name: round(size / first[name], 3) for name, size in second.items()}
-        print("the largest sizes of the second half, against those of the first:", growth, file=sys.stderr)
+        print("the sizes of the second half, against those of the first:", growth, file=sys.stderr)
         if seconds >= JUDGED_SECONDS_MIN:
             self.assertEqual({name: factor for name, factor in growth.items() if factor > GROWTH_MAX}, {})
 
