@@ -1064,7 +1064,10 @@ AREG_API enum areg_error areg_object_update(struct areg_client *client, const vo
 /** Delete the object `name`. AREG_ENOTFOUND: there is none. */
 AREG_API enum areg_error areg_object_delete(struct areg_client *client, const void *name, size_t name_bytes,
                                             const struct areg_object_options *options) AREG_MUST_USE;
-/** Call `each` for the objects, ordered by name. Those created or deleted during the call may or may not be listed. */
+/**
+ * Call `each`, ordered by name, for all objects that exist during the whole call, even if they are replaced. Those that
+ * appear or disappear meanwhile may or may not be listed.
+ */
 AREG_API enum areg_error areg_object_list(struct areg_client *client, const struct areg_object_query *query,
                                           areg_object_fn *each, void *arg) AREG_MUST_USE;
 /** Delete the garbage of one name, or with an empty name that of the pool. `freed_bytes` may be NULL. */

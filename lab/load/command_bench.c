@@ -565,7 +565,7 @@ const struct command command_bench = {
         "have not started by the end count as failed.\n\n"
         "Mix d is b on the latest keys. Mix f is half reads, half updates. Mix t is half transfers between\n"
         "two keys (txn), half reads of four keys (multi), and needs a transactional pool.\n\n"
-        "In an object pool, reads and writes stream whole objects of any size.\n\n"
+        "In an object pool, reads and writes stream whole objects.\n\n"
         "With --logs, a write appends a record, and a read finds the newest record with a tag. The logs are\n"
         "PREFIXlog0" LOAD_KEY_SUFFIX " and so on, need a transactional pool, and first get one record for each tag.\n\n"
         "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"

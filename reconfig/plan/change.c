@@ -499,7 +499,7 @@ static enum change_verdict choose_code(const struct change *change, const struct
     *code = change->has_code ? change->code : base->code;
     code->n = (uint8_t)member_count;
     if (!code_is_possible(*code) && member_count >= least_members(base->code))
-        return refuse(why, "%s cannot be extended to %u members; also give: recode %s", code_print(base->code, before),
+        return refuse(why, "%s cannot have %u members; also give: recode %s", code_print(base->code, before),
                       member_count, code_print(like, near));
     if (!code_is_possible(*code))
         return refuse(why, "%s would be left with %u host%s: remove at most %u, or recode %s",

@@ -37,7 +37,7 @@ const struct setting SETTINGS[SETTING_COUNT] = {
     [SETTING_LIMITS_INFLIGHT] = {"limits.inflight", NULL, NULL, FIELD(COUNT, inflight_max), "4096", "1", "4096",
         .reloads = true, .help = "requests that may wait for the disk; clients repeat further ones later"},
     [SETTING_LIMITS_MEMORY] = {"limits.memory", "memory", "SIZE", FIELD(BYTES, memory_bytes), "512 MiB", "64 MiB",
-        .help = "memory for values in transit; by default at most half of the cgroup's limit"},
+        .help = "memory for values in transit; by default at most half the cgroup's limit"},
     [SETTING_LOG_LEVEL] = {"log.level", "log-level", "LEVEL", FIELD(CHOICE, log_level), "info",
         .choices = {"error", "warn", "info", "debug"},
         .help = "log messages from LEVEL on: error, warn, info or debug"},

@@ -61,12 +61,14 @@ static void read_lists(const struct host_status *status)
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
     static struct reported reported;
+    static char oldest[] = "{\"version\":\"0\"}"; /* So the other hosts may have a later release. */
     struct census census;
     char *status = strndup(bytes > 0 ? (const char *)at : "", bytes);
     CHECK(status != NULL);
     reported_init(&reported, "repl:3");
     host_set_status(&reported.hosts[0], status);
     host_set_status(&reported.hosts[1], status);
+    host_set_status(&reported.hosts[2], oldest);
     hosts_take_facts(reported.hosts, reported.view.host_count);
     census_take(&reported.view, &census);
     check_text(&reported.view, &census);

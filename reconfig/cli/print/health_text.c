@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { FENCE_WHY_BYTES_MAX = 2048 };
+enum { FENCE_WHY_BYTES_MAX = 2048, VERSION_BYTES = 32 };
 
 /* ---------------------------------------------------------------- shards */
 
@@ -235,20 +235,31 @@ static void print_handoffs(FILE *to, const struct cluster_view *view)
                 units_print_bytes(bytes, text));
 }
 
+/* False for a host of another cluster, and for one without a status. */
+static bool copy_version(const struct cluster_view *view, const struct host_asked *host, char version[VERSION_BYTES])
+{
+    const struct host_findings findings = findings_of_host(view, host);
+    return findings.state != MEMBER_STRANGER && findings.state != MEMBER_FOREIGN &&
+           status_copy_text(&host->status.version, version, VERSION_BYTES);
+}
+
 /* During an upgrade, these are the hosts that still need a restart. */
 static void print_older_releases(FILE *to, const struct cluster_view *view)
 {
-    char newest[32] = "";
-    char version[sizeof newest];
+    char newest[VERSION_BYTES] = "";
+    char version[VERSION_BYTES];
     unsigned count = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (status_copy_text(&host->status.version, version, sizeof version) && strverscmp(version, newest) > 0)
+        if (copy_version(view, host, version) && strverscmp(version, newest) > 0)
             memcpy(newest, version, sizeof newest);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!status_copy_text(&host->status.version, version, sizeof version) || strcmp(version, newest) == 0)
+        if (!copy_version(view, host, version) || strcmp(version, newest) == 0)
             continue;
-        if (count++ == 0)
-            fprintf(to, "note: not yet upgraded to release %s:", newest);
+        if (count++ == 0) {
+            fputs("note: not yet upgraded to release ", to);
+            escape_print_message(to, newest);
+            fputc(':', to);
+        }
         fprintf(to, " %s", host->id.text);
     }
     if (count > 0)
