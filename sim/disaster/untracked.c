@@ -60,7 +60,8 @@ static struct tag read_member(struct sim *sim, uint32_t host_index, struct untra
     return tag;
 }
 
-static void read_members(struct sim *sim, struct untracked *target)
+/* Returns the newest tag. */
+static struct tag read_members(struct sim *sim, struct untracked *target)
 {
     const struct sim_config *config = sim->configs[target->number];
     struct tag newest = TAG_ZERO;
@@ -75,16 +76,23 @@ static void read_members(struct sim *sim, struct untracked *target)
     /* The directories of LDR list values without fragments. */
     target->is_whole = tag_equal(oldest, newest) && intact_count >= config->config.code.k &&
                        code_counts(config->config.code) && sequence_last(config->sequence) == target->number;
+    return newest;
 }
 
-/* During a change, clients replace and delete objects in the pending configuration. */
-static void take_later_summary(struct sim *sim, struct untracked *target)
+/*
+ * During a change, clients write to the successor. After a restore, a new member's copy may have such a write, while
+ * the earlier copies of the old members have only their votes for the successor, and no link to it.
+ */
+static void read_successor(struct sim *sim, struct untracked *target, struct tag newest)
 {
-    struct untracked later = {.key = target->key, .number = sequence_last(sim->configs[target->number]->sequence)};
-    if (later.number == target->number)
+    const struct sim_config *config = sim->configs[target->number];
+    const uint32_t last = sequence_last(config->sequence);
+    struct untracked later = {.key = target->key, .number = last != target->number ? last : config->chosen};
+    if (later.number == CONFIG_NONE)
         return;
-    read_members(sim, &later);
-    if (later.is_deleted || later.value_bytes > 0)
+    if (tag_compare(read_members(sim, &later), newest) > 0)
+        target->is_whole = false;
+    if (!target->is_whole && (later.is_deleted || later.value_bytes > 0))
         target->summary = later.summary;
 }
 
@@ -103,8 +111,8 @@ static void search_config(struct search *search, uint32_t number)
         store_abort(txn);
     }
     for (size_t i = search->first; i < search->list.count; i++) {
-        read_members(sim, &search->list.at[i]);
-        take_later_summary(sim, &search->list.at[i]);
+        const struct tag newest = read_members(sim, &search->list.at[i]);
+        read_successor(sim, &search->list.at[i], newest);
     }
 }
 
