@@ -329,6 +329,15 @@ static enum sim_pool pool_for(enum plant plant)
     return plant_info(plant)->needs_decided ? SIM_POOL_NOT_PLAIN : SIM_POOL_PLAIN;
 }
 
+/* What finds a bug that needs a certain schedule or load. NULL: seek_plant() does. */
+static const char *special_finder(enum plant plant)
+{
+    const struct plant_info *info = plant_info(plant);
+    if (info->scenario)
+        return info->scenario;
+    return (info->has_own_test && !info->objects) || info->needs_map ? "test" : NULL;
+}
+
 /* Seeds are tried in order until one finds the bug. */
 static int seek_plant(const struct sim_flags *flags, const struct sim_options *options, enum plant plant,
                       struct campaign_result *result)
@@ -339,17 +348,17 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
-    campaign.sim.has_sessions = plant_info(plant)->needs_sessions;
+    campaign.sim.has_sessions = campaign.sim.has_backups = campaign.sim.has_instants = false;
     campaign.sim.objects = SIM_OBJECTS_OFF;
-    campaign.sim.map = plant_info(plant)->needs_map || flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
+    campaign.sim.map = flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     if (plant_info(plant)->needs_calls)
         campaign.sim.calls = SIM_CALLS_ON;
-    if (plant_info(plant)->needs_ttls || plant_info(plant)->needs_transactions)
+    if (plant_info(plant)->needs_ttls)
         campaign.sim.is_transactional = campaign.sim.has_ttls = true;
-    campaign.sim.transactions = plant_info(plant)->needs_transactions ? SIM_CALLS_ON : SIM_CALLS_OFF;
+    campaign.sim.transactions = SIM_CALLS_OFF;
     campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
     if (plant_info(plant)->needs_disaster && !flags->code) {
         /* Only some codes allow a rescue without force, and runs without other faults are short. */
@@ -360,10 +369,10 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.key_count = 8;
         campaign.sim.op_count = 100;
     }
-    campaign.sim.has_backups = plant_info(plant)->needs_backups;
-    campaign.sim.has_instants = plant_info(plant)->needs_instants;
     campaign.sim.has_map_disaster = campaign.sim.has_disaster && campaign.sim.map == SIM_MAP_ON;
     campaign.sim.has_disaster &= !campaign.sim.has_map_disaster;
+    if (plant_info(plant)->needs_reconfiguration && !flags->reconfigurer_count)
+        campaign.sim.reconfigurer_count = 3;
     if (plant_info(plant)->objects)
         campaign.sim = plant_object_options(plant_info(plant)->objects);
     campaign.jobs = 1;
@@ -417,18 +426,18 @@ static int seek_plants(const struct sim_flags *flags, const struct sim_options *
     static struct campaign_result result;
     unsigned missed_count = 0;
     for (unsigned i = PLANT_NONE + 1; i < PLANT_COUNT; i++) {
-        const char *scenario = plant_info((enum plant)i)->scenario;
+        const char *finder = special_finder((enum plant)i);
         result = (struct campaign_result){0};
-        const int exit_code = scenario ? EXIT_CODE_OK : seek_plant(flags, options, (enum plant)i, &result);
+        const int exit_code = finder ? EXIT_CODE_OK : seek_plant(flags, options, (enum plant)i, &result);
         if (exit_code)
             return exit_code;
-        const bool is_found = scenario || result.broken_count > 0;
-        const char *by = scenario ? scenario : is_found ? result.broken[0].name : "not found";
+        const bool is_found = finder || result.broken_count > 0;
+        const char *by = finder ? finder : is_found ? result.broken[0].name : "not found";
         missed_count += !is_found;
         if (json)
             print_plant_json(json, (enum plant)i, by, is_found, result.seed_count);
         else
-            print_plant((enum plant)i, by, !scenario, result.seed_count);
+            print_plant((enum plant)i, by, !finder, result.seed_count);
         fflush(stdout);
     }
     return missed_count ? EXIT_CODE_ERROR : EXIT_CODE_OK;

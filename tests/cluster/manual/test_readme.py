@@ -297,6 +297,8 @@ class Readme(unittest.TestCase):
         self.assertIn("BROKEN", self.run_script([planted]).stdout)
 
         result = self.run_script([search], seconds_max=3600 if IS_SLOW else 400)
+        for name in "remove-unswept", "evicts-promise", "no-handoffs":  # A search for these would take hours.
+            self.assertRegex(result.stdout, rf"\n{name} +- +test ")
         missed_count = result.stdout.count(" not found ")
         self.assertEqual(result.returncode, 1 if missed_count and not IS_SLOW else 0, result.stdout)
         self.assertLess(missed_count, len(re.findall(r"^\S+ +\d+ ", result.stdout, re.MULTILINE)), result.stdout)
