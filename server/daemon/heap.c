@@ -1,5 +1,8 @@
 #include "server/daemon/heap.h"
 
+#include "core/buffer.h"
+#include "core/os/clock.h"
+
 #include <malloc.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -11,19 +14,35 @@ enum {
     KEPT_BYTES_MAX = 256 << 20,
     MMAP_THRESHOLD_BYTES_MAX = 32 << 20, /* malloc refuses a larger one */
     HUGE_PAGE_BYTES = 2 << 20,
+    IDLE_PERIOD_S = 5,
+    IDLE_PERCENT_MAX = 5,      /* of one core */
+    TRIM_FAULT_COUNT_MIN = 64, /* With fewer, the process has hardly grown. */
 };
+
+/* Leave a block in use at the end of the heap's free rest, so that no trim unmaps what lies before it. */
+static void pin_end(size_t rest_bytes)
+{
+    static void *volatile pin;
+    void *volatile filler = malloc(rest_bytes - HUGE_PAGE_BYTES / 2);
+    if (!pin)
+        pin = malloc(HUGE_PAGE_BYTES / 4);
+    free(filler);
+}
 
 /* Grow the heap by its pad, and ask for huge pages there: a direct write of a fragment then gives the disk one run of
  * memory instead of hundreds. The start of the heap keeps small pages, so an idle host stays small; so does later
  * growth. */
 static void ask_for_huge_pages(void)
 {
-    const uintptr_t begin = ((uintptr_t)sbrk(0) / HUGE_PAGE_BYTES + 2) * HUGE_PAGE_BYTES;
+    const uintptr_t old_end = (uintptr_t)sbrk(0);
+    const uintptr_t begin = (old_end / HUGE_PAGE_BYTES + 2) * HUGE_PAGE_BYTES;
     void *volatile growth = malloc(HUGE_PAGE_BYTES);
     free(growth);
     const uintptr_t end = (uintptr_t)sbrk(0);
-    if (begin < end)
-        madvise((void *)begin, end - begin, MADV_HUGEPAGE); /* if it fails, small pages work, too */
+    if (begin >= end)
+        return;
+    pin_end(end - old_end);
+    madvise((void *)begin, end - begin, MADV_HUGEPAGE); /* if it fails, small pages work, too */
 }
 
 static bool is_limited(int resource)
@@ -32,7 +51,7 @@ static bool is_limited(int resource)
     return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
 }
 
-void heap_tune(uint64_t memory_bytes)
+void heap_tune(struct heap *heap, uint64_t memory_bytes)
 {
     /* Freed memory is kept for the next fragments: the kernel would clear every page that it hands out again. */
     const int kept_bytes = memory_bytes / 8 < KEPT_BYTES_MAX ? (int)(memory_bytes / 8) : KEPT_BYTES_MAX;
@@ -43,4 +62,32 @@ void heap_tune(uint64_t memory_bytes)
     /* All threads share one heap, so each can reuse the memory that another one has freed. */
     mallopt(M_ARENA_MAX, 1);
     ask_for_huge_pages();
+    *heap = (struct heap){.kept_bytes = (size_t)kept_bytes, .period_begin_ns = clock_now_ns()};
+}
+
+static uint64_t ns_of(struct timeval time)
+{
+    return ((uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec) * 1000;
+}
+
+/*
+ * free() shrinks the heap only at its end, so one small block there would keep all memory of the largest load. A trim
+ * also returns the gaps. It blocks malloc() in all threads, and a load would need the pages again at once.
+ */
+void heap_trim_if_idle(struct heap *heap)
+{
+    const uint64_t period_ns = clock_now_ns() - heap->period_begin_ns;
+    struct rusage usage;
+    if (period_ns < IDLE_PERIOD_S * UINT64_C(1000000000) || getrusage(RUSAGE_SELF, &usage) != 0)
+        return;
+    const uint64_t cpu_ns = ns_of(usage.ru_utime) + ns_of(usage.ru_stime);
+    const bool is_idle = cpu_ns - heap->period_begin_cpu_ns <= period_ns / 100 * IDLE_PERCENT_MAX;
+    heap->period_begin_ns += period_ns;
+    heap->period_begin_cpu_ns = cpu_ns;
+    if (!is_idle || usage.ru_minflt - heap->trimmed_fault_count < TRIM_FAULT_COUNT_MIN)
+        return;
+    heap->trimmed_fault_count = usage.ru_minflt;
+    buffer_keep_freed(0);
+    buffer_keep_freed(heap->kept_bytes);
+    malloc_trim(0);
 }

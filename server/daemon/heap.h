@@ -4,10 +4,20 @@
 #ifndef SERVER_DAEMON_HEAP_H
 #define SERVER_DAEMON_HEAP_H
 
+#include <stddef.h>
 #include <stdint.h>
+
+struct heap {
+    size_t kept_bytes; /* of free memory, for the next fragments */
+    uint64_t period_begin_ns;
+    uint64_t period_begin_cpu_ns;
+    long trimmed_fault_count; /* the process's page faults up to the last trim */
+};
 
 /** Call once, before the host serves. `memory_bytes` is the setting limits.memory; an eighth of it may stay with the
  * process while it is free. */
-void heap_tune(uint64_t memory_bytes);
+void heap_tune(struct heap *heap, uint64_t memory_bytes);
+/** Call about once a second. Once the process is nearly idle, this returns the free memory that a load has left. */
+void heap_trim_if_idle(struct heap *heap);
 
 #endif

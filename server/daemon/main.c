@@ -239,6 +239,7 @@ struct host_program {
     struct service *service;
     struct exporter *exporter; /* NULL without metrics.listen */
     struct notifier notifier;
+    struct heap heap;
     struct first_start *first_start; /* NULL: there is none to wait for */
 };
 
@@ -385,7 +386,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
 {
     const struct timespec poll_time = {.tv_nsec = 2000000};
     const uint64_t listening_ns = clock_now_ns();
-    const struct timespec *watch_time = program->notifier.fd >= 0 ? &(const struct timespec){.tv_sec = 1} : NULL;
+    const struct timespec watch_time = {.tv_sec = 1};
     const char *readiness = NULL;
     bool has_said = false;
     for (;;) {
@@ -397,7 +398,8 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
             has_said = true;
             end_first_start(program);
         }
-        const int number = sigtimedwait(awaited, NULL, has_said ? watch_time : &poll_time);
+        heap_trim_if_idle(&program->heap);
+        const int number = sigtimedwait(awaited, NULL, has_said ? &watch_time : &poll_time);
         if (number < 0)
             continue;
         if (number == SIGHUP) {
@@ -518,7 +520,7 @@ static enum exit_code serve(struct host_program *program)
 {
     sigset_t awaited;
     block_signals(&awaited); /* before there is any other thread */
-    heap_tune(program->settings.memory_bytes);
+    heap_tune(&program->heap, program->settings.memory_bytes);
     if (!raise_descriptor_limit(&program->log,
                                 DESCRIPTORS_MIN + (program->settings.metrics ? EXPORTER_DESCRIPTORS_MIN : 0)))
         return EXIT_CODE_ERROR;

@@ -3,7 +3,8 @@ Every feature at once on one secured cluster, under faults and changes: no opera
 linearizable, and nothing grows.
 
 The test goes in rounds. Each has new loads, a change and a fault at the same time, and then the checks and the
-collection of garbage. It runs for twice AREG_TEST_SECONDS, so for two hours in scripts/test.sh --soak.
+collection of garbage. Every few minutes, the cluster rests and is measured. The test runs for twice AREG_TEST_SECONDS,
+so for two hours in scripts/test.sh --soak.
 """
 
 import concurrent.futures
@@ -31,6 +32,8 @@ MORTAL = "s3", "s4", "s5", "s6"
 PATIENCE_S = 120
 GROWTH_MAX = 1.1
 JUDGED_SECONDS_MIN = 1800  # of each half. In a shorter one, caches and tables are still filling.
+LOAD_S = 180  # between two rests
+REST_S = 22  # In this time, idle hosts return their free memory and disk blocks.
 ACCOUNTS = [f"app/account/{number}" for number in range(5)]
 LOG_COUNT = 2
 
@@ -238,6 +241,14 @@ class Everything(unittest.TestCase):
         files = [file for host in hosts for file in (self.cluster.dir / host).iterdir()]
         return sizes | {"disks": sum(512 * file.stat().st_blocks for file in files)}
 
+    def rest(self) -> dict[str, int]:
+        """Returns the smallest sizes meanwhile: the kernel soon fills the gaps in a host's huge pages again."""
+        samples = []
+        for _ in range(REST_S):
+            time.sleep(1)
+            samples.append(self.measure())
+        return {name: min(sizes[name] for sizes in samples) for name in samples[0]}
+
     def restore(self) -> None:
         with self.back_up():
             pass
@@ -247,19 +258,18 @@ class Everything(unittest.TestCase):
                 self.application.check(client)
 
     def run_half(self, seconds: float) -> dict[str, int]:
-        """
-        Returns the largest sizes after any of its rounds, but the median for the disks: freed blocks return to the file
-        system only after 10 to 20 s, so single rounds differ by a factor of two.
-        """
-        rounds = []
+        """Returns the largest sizes of its rests, but the median for the disks: the values have random sizes."""
+        rests = []
         until = time.monotonic() + seconds
         while time.monotonic() < until:
-            self.run_round()
-            self.collect_garbage()
-            rounds.append(self.measure())
-            print(rounds[-1], file=sys.stderr)
-        peaks = {name: max(sizes[name] for sizes in rounds) for name in rounds[0]}
-        return peaks | {"disks": statistics.median_low(sizes["disks"] for sizes in rounds)}
+            rest_time = min(time.monotonic() + LOAD_S, until)
+            while time.monotonic() < rest_time:
+                self.run_round()
+                self.collect_garbage()
+            rests.append(self.rest())
+            print(rests[-1], file=sys.stderr)
+        peaks = {name: max(sizes[name] for sizes in rests) for name in rests[0]}
+        return peaks | {"disks": statistics.median_low(sizes["disks"] for sizes in rests)}
 
     def test_nothing_fails_or_grows_under_faults_and_changes(self) -> None:
         seconds = harness.load_seconds(90)

@@ -107,6 +107,16 @@ class Memory(unittest.TestCase):
         self.assertGreaterEqual(min(counts), average / 2)
         self.assertLess(max(peaks.mib.values()), MEMORY_MIB)
 
+    def test_an_idle_host_returns_the_memory_of_a_load(self):
+        with Hosts("memory-returned") as cluster:
+            def most_mib():
+                return max(map(memory_mib, cluster.processes.values()))
+
+            kept_mib = most_mib() + MEMORY_MIB / 8 + 4
+            cluster.bench("--mix", "a", "--keys", 200, "--value", "64KiB..8MiB", "--depth", 64, "--ops", 1000,
+                          "--timeout", 300_000)
+            harness.wait_until(lambda: most_mib() < kept_mib, 30, f"no host has more than {kept_mib:.0f} MiB")
+
 
 if __name__ == "__main__":
     harness.main()
