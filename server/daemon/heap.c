@@ -15,17 +15,16 @@ enum {
     MMAP_THRESHOLD_BYTES_MAX = 32 << 20, /* malloc refuses a larger one */
     HUGE_PAGE_BYTES = 2 << 20,
     IDLE_PERIOD_S = 5,
-    IDLE_PERCENT_MAX = 5,      /* of one core */
-    TRIM_FAULT_COUNT_MIN = 64, /* With fewer, the process has hardly grown. */
+    IDLE_PERCENT_MAX = 5, /* of one core */
 };
 
-/* Leave a block in use at the end of the heap's free rest, so that no trim unmaps what lies before it. */
-static void pin_end(size_t rest_bytes)
+/* Keep a block allocated near the end of the pad. Otherwise a trim would unmap the pad, and lose MADV_HUGEPAGE. */
+static void pin_end(size_t pad_bytes)
 {
     static void *volatile pin;
-    void *volatile filler = malloc(rest_bytes - HUGE_PAGE_BYTES / 2);
-    if (!pin)
-        pin = malloc(HUGE_PAGE_BYTES / 4);
+    void *volatile filler = malloc(pad_bytes - HUGE_PAGE_BYTES / 2);
+    pin = malloc(HUGE_PAGE_BYTES / 4);
+    (void)pin;
     free(filler);
 }
 
@@ -39,10 +38,11 @@ static void ask_for_huge_pages(void)
     void *volatile growth = malloc(HUGE_PAGE_BYTES);
     free(growth);
     const uintptr_t end = (uintptr_t)sbrk(0);
-    if (begin >= end)
+    const uintptr_t huge_end = end - HUGE_PAGE_BYTES; /* before the pin */
+    if (begin >= huge_end)
         return;
     pin_end(end - old_end);
-    madvise((void *)begin, end - begin, MADV_HUGEPAGE); /* if it fails, small pages work, too */
+    madvise((void *)begin, huge_end - begin, MADV_HUGEPAGE); /* if it fails, small pages work, too */
 }
 
 static bool is_limited(int resource)
@@ -70,24 +70,28 @@ static uint64_t ns_of(struct timeval time)
     return ((uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec) * 1000;
 }
 
-/*
- * free() shrinks the heap only at its end, so one small block there would keep all memory of the largest load. A trim
- * also returns the gaps. It blocks malloc() in all threads, and a load would need the pages again at once.
- */
-void heap_trim_if_idle(struct heap *heap)
+/* True at the end of each period in which the process was nearly idle. */
+static bool has_been_idle(struct heap *heap)
 {
     const uint64_t period_ns = clock_now_ns() - heap->period_begin_ns;
     struct rusage usage;
     if (period_ns < IDLE_PERIOD_S * UINT64_C(1000000000) || getrusage(RUSAGE_SELF, &usage) != 0)
-        return;
-    const uint64_t cpu_ns = ns_of(usage.ru_utime) + ns_of(usage.ru_stime);
-    const bool is_idle = cpu_ns - heap->period_begin_cpu_ns <= period_ns / 100 * IDLE_PERCENT_MAX;
+        return false;
+    const uint64_t busy_ns = ns_of(usage.ru_utime) + ns_of(usage.ru_stime) - heap->period_begin_cpu_ns;
     heap->period_begin_ns += period_ns;
-    heap->period_begin_cpu_ns = cpu_ns;
-    if (!is_idle || usage.ru_minflt - heap->trimmed_fault_count < TRIM_FAULT_COUNT_MIN)
-        return;
-    heap->trimmed_fault_count = usage.ru_minflt;
-    buffer_keep_freed(0);
-    buffer_keep_freed(heap->kept_bytes);
-    malloc_trim(0);
+    heap->period_begin_cpu_ns += busy_ns;
+    return busy_ns <= period_ns / 100 * IDLE_PERCENT_MAX;
+}
+
+/*
+ * free() shrinks the heap only at its end, so one small block there would keep all memory of the largest load. A trim
+ * also returns the gaps. But it blocks malloc(), and a load would need the pages again, so only an idle host trims.
+ */
+void heap_trim_if_idle(struct heap *heap)
+{
+    if (has_been_idle(heap)) {
+        buffer_keep_freed(0);
+        malloc_trim(0);
+    }
+    buffer_keep_freed(heap->kept_bytes); /* This also replaces the default that the host's own clients have set. */
 }

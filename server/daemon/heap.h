@@ -11,7 +11,6 @@ struct heap {
     size_t kept_bytes; /* of free memory, for the next fragments */
     uint64_t period_begin_ns;
     uint64_t period_begin_cpu_ns;
-    long trimmed_fault_count; /* the process's page faults up to the last trim */
 };
 
 /** Call once, before the host serves. `memory_bytes` is the setting limits.memory; an eighth of it may stay with the

@@ -34,6 +34,7 @@ GROWTH_MAX = 1.1
 JUDGED_SECONDS_MIN = 1800  # of each half. In a shorter one, caches and tables are still filling.
 LOAD_S = 180  # between two rests
 REST_S = 22  # In this time, idle hosts return their free memory and disk blocks.
+AT_REST = [f"memory of {host}" for host in LASTING]  # Like the disks. All else is measured after each round.
 ACCOUNTS = [f"app/account/{number}" for number in range(5)]
 LOG_COUNT = 2
 
@@ -258,17 +259,18 @@ class Everything(unittest.TestCase):
                 self.application.check(client)
 
     def run_half(self, seconds: float) -> dict[str, int]:
-        """Returns the largest sizes of its rests, but the median for the disks: the values have random sizes."""
-        rests = []
+        """Returns the largest sizes, but the median for the disks: the values have random sizes."""
+        rounds, rests = [], []
         until = time.monotonic() + seconds
         while time.monotonic() < until:
             rest_time = min(time.monotonic() + LOAD_S, until)
             while time.monotonic() < rest_time:
                 self.run_round()
                 self.collect_garbage()
+                rounds.append(self.measure())
             rests.append(self.rest())
             print(rests[-1], file=sys.stderr)
-        peaks = {name: max(sizes[name] for sizes in rests) for name in rests[0]}
+        peaks = {name: max(sizes[name] for sizes in (rests if name in AT_REST else rounds)) for name in rests[0]}
         return peaks | {"disks": statistics.median_low(sizes["disks"] for sizes in rests)}
 
     def test_nothing_fails_or_grows_under_faults_and_changes(self) -> None:

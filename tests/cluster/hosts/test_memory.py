@@ -113,8 +113,11 @@ class Memory(unittest.TestCase):
                 return max(map(memory_mib, cluster.processes.values()))
 
             kept_mib = most_mib() + MEMORY_MIB / 8 + 4
+            peaks = Peaks(cluster.processes)
             cluster.bench("--mix", "a", "--keys", 200, "--value", "64KiB..8MiB", "--depth", 64, "--ops", 1000,
                           "--timeout", 300_000)
+            peaks.end()
+            self.assertGreater(max(peaks.mib.values()), kept_mib)
             harness.wait_until(lambda: most_mib() < kept_mib, 30, f"no host has more than {kept_mib:.0f} MiB")
 
 
