@@ -22,6 +22,9 @@ _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
 #define LOOKUP_NS UINT64_C(10000000000)
 
+/* Stands in all slots that have no memory, so that loops need not test for NULL. It is never written. */
+static struct operation vacant = {.state = OP_FREE};
+
 /* ---------------------------------------------------------------- creation */
 
 struct client *client_create(const struct client_options *options, uint64_t now_ns)
@@ -66,6 +69,17 @@ static void release(struct operation *operation)
     operation_release(operation);
 }
 
+static void vacate(struct client *client, uint32_t slot)
+{
+    struct operation *operation = client->operations[slot];
+    if (operation == &vacant)
+        return;
+    ask_destroy(&operation->ask); /* First: the ask points into the operation's configuration. */
+    release(operation);
+    free(operation);
+    client->operations[slot] = &vacant;
+}
+
 void client_destroy(struct client *client)
 {
     if (!client)
@@ -73,11 +87,8 @@ void client_destroy(struct client *client)
     watches_fini(client);
     follow_up_fini(client);
     key_holds_drop_all(client);
-    for (uint32_t i = 0; i < client->slot_count; i++) {
-        ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
-        release(client->operations[i]);
-        free(client->operations[i]);
-    }
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        vacate(client, i);
     if (client->confirmations.items)
         confirm_fini(client);
     for (uint32_t i = 0; i < client->shards.count; i++)
@@ -101,17 +112,31 @@ void client_destroy(struct client *client)
 
 static struct operation *take_slot(struct client *client)
 {
-    if (client->free_count > 0)
-        return client->operations[client->free_slots[--client->free_count]];
-    CHECK(client->slot_count < client->inflight_max + SPARE_SLOT_COUNT);
-    const bool has_room = timer_heap_reserve(&client->timers, client->slot_count + 1) == AREG_OK;
-    struct operation *operation = has_room ? calloc(1, sizeof *operation) : NULL;
-    if (!operation)
-        return NULL;
-    ask_init(&operation->ask);
-    operation->id = client->slot_count;
-    client->operations[client->slot_count++] = operation;
-    return operation;
+    if (client->free_count == 0) {
+        CHECK(client->slot_count < client->inflight_max + SPARE_SLOT_COUNT);
+        if (timer_heap_reserve(&client->timers, client->slot_count + 1) != AREG_OK)
+            return NULL;
+        client->operations[client->slot_count] = &vacant;
+        client->free_slots[client->free_count++] = client->slot_count++;
+    }
+    const uint32_t slot = client->free_slots[client->free_count - 1];
+    if (client->operations[slot] == &vacant) {
+        struct operation *operation = calloc(1, sizeof *operation);
+        if (!operation)
+            return NULL;
+        ask_init(&operation->ask);
+        operation->id = slot;
+        client->operations[slot] = operation;
+    }
+    client->free_count--;
+    return client->operations[slot];
+}
+
+void client_vacate_slots(struct client *client)
+{
+    for (uint32_t i = 0; i < client->free_count; i++)
+        if (!client->operations[client->free_slots[i]]->is_ready)
+            vacate(client, client->free_slots[i]);
 }
 
 static uint32_t slot_of(uint64_t id)

@@ -500,6 +500,10 @@ void chain_join(struct client *client, struct operation *write);
 /** Remove a write from its chain. Returns the next write to the same key if that may begin now, else NULL. */
 struct operation *chain_leave(struct client *client, struct operation *write);
 
+/* client.c */
+/** Free the memory of unused slots, so that a client does not stay as large as in its busiest moment. */
+void client_vacate_slots(struct client *client);
+
 /* confirm.c */
 /** Remember that an operation of this tag has completed; `key` and `view` are referenced. */
 void confirm_later(struct client *client, struct view *view, struct slice key, struct tag tag, struct voters members,

@@ -33,6 +33,7 @@ static void sweep_shard(struct client *client, struct known_shard *known, bool i
 
 static void begin_sweep(struct client *client, uint64_t now_ns)
 {
+    client_vacate_slots(client);
     unsigned down_count = 0;
     for (unsigned i = client->seed_count; i < client->peer_count; i++)
         down_count += client->peers[i].address[0] && !client->peers[i].is_up;

@@ -1,4 +1,5 @@
-/* Which hosts a client connects to, and which it forgets. */
+/* Which hosts a client connects to, and what it forgets. */
+#include "client/engine/engine.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -43,6 +44,13 @@ static void a_map_that_a_host_has_announced_is_never_reported_as_absent(void **s
     }
 }
 
+static void sweep(void)
+{
+    world.now_ns += 6000 * MS;
+    for (unsigned peer_index; client_forget_peer(world.client, world.now_ns, &peer_index);)
+        assert_true(peer_index >= client_seed_count(world.client));
+}
+
 /* A configuration on three hosts that no other one has. */
 static void adopt_new_hosts(uint32_t shard, uint32_t number)
 {
@@ -59,9 +67,7 @@ static void adopt_new_hosts(uint32_t shard, uint32_t number)
     client_adopt_config(world.client, world.now_ns,
                         slice_borrow(encoded, config_encode(&config, encoded, sizeof encoded)));
     assert_int_equal(client_peer_births(world.client), births + config.member_count);
-    world.now_ns += 6000 * MS;
-    for (unsigned peer_index; client_forget_peer(world.client, world.now_ns, &peer_index);)
-        assert_true(peer_index >= client_seed_count(world.client));
+    sweep();
 }
 
 static void a_client_outlasts_thousands_of_hosts(void **state)
@@ -84,6 +90,49 @@ static void shards_that_were_used_once_do_not_keep_their_hosts_for_ever(void **s
     world_close();
 }
 
+static unsigned allocated_slot_count(void)
+{
+    unsigned count = 0;
+    for (uint32_t slot = 0; slot < world.client->slot_count; slot++)
+        count += world.client->operations[slot]->id != 0;
+    return count;
+}
+
+static void a_sweep_frees_the_slots_of_a_burst(void **state)
+{
+    (void)state;
+    enum { BURST_COUNT = 100 };
+    world_open("repl:3", "012");
+    const struct client_op get = {.kind = CLIENT_GET, .deadline_ns = world.now_ns + 60000 * MS};
+    for (unsigned i = 0; i < BURST_COUNT; i++)
+        world_submit(get, "k");
+    world_settle();
+    while (client_next_done(world.client, &world.done))
+        world_drop();
+    const uint64_t id = world_submit(get, "k");
+    assert_int_equal(allocated_slot_count(), BURST_COUNT);
+    sweep();
+    assert_int_equal(allocated_slot_count(), 1);
+    assert_true(world_run(id, world.now_ns + 1000 * MS));
+    sweep();
+    assert_int_equal(allocated_slot_count(), 0);
+    assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
+    world_close();
+}
+
+static void a_sweep_keeps_the_slot_of_an_operation_that_was_cancelled_before_its_requests(void **state)
+{
+    (void)state;
+    world_open("repl:3", "012");
+    const struct client_op get = {.kind = CLIENT_GET};
+    assert_int_equal(client_cancel(world.client, world.now_ns, world_submit(get, "k")), AREG_OK);
+    assert_true(client_next_done(world.client, &world.done));
+    sweep();
+    assert_int_equal(allocated_slot_count(), 1);
+    assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
+    world_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -91,6 +140,8 @@ int main(void)
         cmocka_unit_test(a_map_that_a_host_has_announced_is_never_reported_as_absent),
         cmocka_unit_test(a_client_outlasts_thousands_of_hosts),
         cmocka_unit_test(shards_that_were_used_once_do_not_keep_their_hosts_for_ever),
+        cmocka_unit_test(a_sweep_frees_the_slots_of_a_burst),
+        cmocka_unit_test(a_sweep_keeps_the_slot_of_an_operation_that_was_cancelled_before_its_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
