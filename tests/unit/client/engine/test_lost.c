@@ -338,6 +338,26 @@ static void a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads(vo
     world_close();
 }
 
+static void a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_predecessor_has(void **state)
+{
+    (void)state;
+    for (unsigned is_unfinished = 0; is_unfinished <= 1; is_unfinished++) {
+        const struct tag version = open_written(3);
+        const unsigned target = world_describe(0, "repl:3", "345");
+        world_install(target, "012");
+        for (unsigned host = 4; host <= 5; host++)
+            store_set_quota(world_host(host)->store, is_unfinished, 0);
+        assert_int_equal(move(target, NULL), is_unfinished ? AREG_EFULL : AREG_OK);
+        for (unsigned host = 4; host <= 5; host++)
+            store_set_quota(world_host(host)->store, 0, 0);
+        world_corrupt(0, "01", "k");
+        world.hosts[2].is_silent = true;
+        assert_reads(1);
+        assert_true(tag_equal(world.done.tag, version));
+        world_close();
+    }
+}
+
 static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted(void **state)
 {
     (void)state;
@@ -649,6 +669,7 @@ int main(void)
         cmocka_unit_test(a_dead_host_and_a_corrupt_record_do_not_stop_a_move),
         cmocka_unit_test(a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum),
         cmocka_unit_test(a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads),
+        cmocka_unit_test(a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_predecessor_has),
         cmocka_unit_test(a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted),
         cmocka_unit_test(a_listing_asks_all_members_if_one_cannot_read_a_key),
         cmocka_unit_test(a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused),
