@@ -22,7 +22,7 @@ _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
 #define LOOKUP_NS UINT64_C(10000000000)
 
-/* Stands in all slots that have no memory, so that loops need not test for NULL. It is never written. */
+/* The placeholder for slots without memory, so that loops need not test for NULL. It is never written. */
 static struct operation vacant = {.state = OP_FREE};
 
 /* ---------------------------------------------------------------- creation */
@@ -132,6 +132,7 @@ static struct operation *take_slot(struct client *client)
     return client->operations[slot];
 }
 
+/* The ready list may still point to a free operation. */
 void client_vacate_slots(struct client *client)
 {
     for (uint32_t i = 0; i < client->free_count; i++)

@@ -143,7 +143,7 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
         options.link = operation->decision.view->descriptor;
     if (operation->kind == CLIENT_MOVE)
         options.donors = operation->move.donors;
-    /* A comparison only saves a put, so it does not wait for members that are down. */
+    /* If a comparison finds the value lost, a put completes it. So that is no reason to wait for dead members. */
     options.is_impatient |= operation->decision.comparison == COMPARISON_RUNS;
     const bool wants_value =
         operation->decision.wants_value || (operation->kind == CLIENT_MOVE && operation->move.needs_value);

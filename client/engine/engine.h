@@ -3,6 +3,7 @@
  *
  * A file calls only those below it:
  *
+ *   forget.c       the sweep: frees configurations, peers and slots that are no longer of use
  *   client.c       the driver's interface: events in, effects out
  *   watch.c        watches, which are no operations; watch_inside.h names their other files
  *   dispatch.c     routes each event of an operation to one of:
@@ -23,7 +24,6 @@
  *   chain.c        runs writes to one key in order
  *   confirm.c      queues confirmations, to send them along with other requests
  *   listing.c      merges the pages of a key listing
- *   forget.c       forgets configurations and peers that are no longer of use
  *   locate.c       asks hosts for the latest configuration of a shard
  *   mapless.c      asks a quorum whether the cluster has no map
  *   pool.c         the client's copy of the map, and the pool that it uses by name
@@ -449,7 +449,7 @@ struct client {
     unsigned peer_count;
     unsigned seed_count;
     uint64_t peer_births;
-    uint64_t sweep_ns;         /* when to look for unused peers */
+    uint64_t sweep_ns;         /* when to look for unused peers and slots */
     unsigned sweep_peer;       /* the sweep goes on below this peer; 0: none runs */
     struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
     enum role role;            /* the most limited one among the connections */
@@ -473,7 +473,7 @@ struct client {
     struct codec *codecs[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
     struct code codes[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
 
-    struct operation **operations; /* by slot; allocated at first use */
+    struct operation **operations; /* by slot; allocated when it is taken, and freed by a sweep */
     uint32_t *free_slots;
     uint32_t free_count;
     uint32_t slot_count;

@@ -1,6 +1,7 @@
 /*
  * Forgets the peers that no configuration names, so that a long-lived client outlasts any number of hosts. An unused
  * shard would keep its last members for ever, so its configuration is forgotten when one of them has left the cluster.
+ * The same sweep frees the memory of unused slots.
  */
 #include "client/engine/engine.h"
 

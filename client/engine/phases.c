@@ -519,14 +519,14 @@ static bool jump_if_retired(struct client *client, struct operation *operation, 
 }
 
 /*
- * A closed configuration decides nothing more. The answers of a quorum only show whether the successor is stored. With
- * corrupt records, they may never come.
+ * A closed configuration decides nothing more. The answers of a quorum only show whether the successor is stored.
+ * `first` is empty if all members of that quorum have corrupt records.
  */
 static void proceed_deciding(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
     const bool is_closed = ask->next.bytes > 0 && operation->decision.step != DECISION_INHERIT;
-    if (is_closed && (ask->state != ASK_WAITING || ask->first.bits || ask->corrupt.bits))
+    if (is_closed && (ask->state != ASK_WAITING || ask->first.bits || ask->is_excusing))
         leave_for_next(client, operation, now_ns);
     else
         decide_proceed(client, operation, now_ns);

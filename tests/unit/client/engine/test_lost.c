@@ -348,8 +348,8 @@ static void a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_pr
         for (unsigned host = 4; host <= 5; host++)
             store_set_quota(world_host(host)->store, is_unfinished, 0);
         assert_int_equal(move(target, NULL), is_unfinished ? AREG_EFULL : AREG_OK);
-        for (unsigned host = 4; host <= 5; host++)
-            store_set_quota(world_host(host)->store, 0, 0);
+        store_set_quota(world_host(4)->store, 0, 0);
+        world.hosts[5].is_silent = true; /* So the read hears host 3, which has the value. */
         world_corrupt(0, "01", "k");
         world.hosts[2].is_silent = true;
         assert_reads(1);
