@@ -5,6 +5,7 @@
 #include "client/engine/key_holds.h"
 #include "client/engine/listing.h"
 #include "client/engine/moved.h"
+#include "client/engine/slots.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
@@ -14,16 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SPARE_SLOT_COUNT = 2 }; /* for the lookup of a pool, and for a trailing write */
-
 _Static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_POLL, "all slots must fit an operation's id");
 _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
 #define LOOKUP_NS UINT64_C(10000000000)
-
-/* The placeholder for slots without memory, so that loops need not test for NULL. It is never written. */
-static struct operation vacant = {.state = OP_FREE};
 
 /* ---------------------------------------------------------------- creation */
 
@@ -62,24 +58,6 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     return client;
 }
 
-/* Release the operation's resources, except the ask's memory. */
-static void release(struct operation *operation)
-{
-    reconfigure_release(operation);
-    operation_release(operation);
-}
-
-static void vacate(struct client *client, uint32_t slot)
-{
-    struct operation *operation = client->operations[slot];
-    if (operation == &vacant)
-        return;
-    ask_destroy(&operation->ask); /* First: the ask points into the operation's configuration. */
-    release(operation);
-    free(operation);
-    client->operations[slot] = &vacant;
-}
-
 void client_destroy(struct client *client)
 {
     if (!client)
@@ -87,8 +65,7 @@ void client_destroy(struct client *client)
     watches_fini(client);
     follow_up_fini(client);
     key_holds_drop_all(client);
-    for (uint32_t i = 0; i < client->slot_count; i++)
-        vacate(client, i);
+    slots_vacate_all(client);
     if (client->confirmations.items)
         confirm_fini(client);
     for (uint32_t i = 0; i < client->shards.count; i++)
@@ -110,36 +87,6 @@ void client_destroy(struct client *client)
 
 /* ---------------------------------------------------------------- slots */
 
-static struct operation *take_slot(struct client *client)
-{
-    if (client->free_count == 0) {
-        CHECK(client->slot_count < client->inflight_max + SPARE_SLOT_COUNT);
-        if (timer_heap_reserve(&client->timers, client->slot_count + 1) != AREG_OK)
-            return NULL;
-        client->operations[client->slot_count] = &vacant;
-        client->free_slots[client->free_count++] = client->slot_count++;
-    }
-    const uint32_t slot = client->free_slots[client->free_count - 1];
-    if (client->operations[slot] == &vacant) {
-        struct operation *operation = calloc(1, sizeof *operation);
-        if (!operation)
-            return NULL;
-        ask_init(&operation->ask);
-        operation->id = slot;
-        client->operations[slot] = operation;
-    }
-    client->free_count--;
-    return client->operations[slot];
-}
-
-/* The ready list may still point to a free operation. */
-void client_vacate_slots(struct client *client)
-{
-    for (uint32_t i = 0; i < client->free_count; i++)
-        if (!client->operations[client->free_slots[i]]->is_ready)
-            vacate(client, client->free_slots[i]);
-}
-
 static uint32_t slot_of(uint64_t id)
 {
     return (uint32_t)(id & ((UINT64_C(1) << SLOT_BITS) - 1));
@@ -151,7 +98,7 @@ static uint32_t slot_of(uint64_t id)
  */
 static void give_slot(struct client *client, struct operation *operation)
 {
-    release(operation);
+    slots_release(operation);
     operation->state = OP_FREE;
     client->free_slots[client->free_count++] = slot_of(operation->id);
     if (operation == client->search.lookup)
@@ -299,7 +246,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
 {
     const struct client_access *access = &op->access;
     struct slice key = slice_copy(op->key);
-    struct operation *operation = op->key.bytes == 0 || key.owner ? take_slot(client) : NULL;
+    struct operation *operation = op->key.bytes == 0 || key.owner ? slots_take(client) : NULL;
     if (!operation) {
         slice_unref(&key);
         return NULL;

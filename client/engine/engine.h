@@ -4,7 +4,7 @@
  * A file calls only those below it:
  *
  *   forget.c       the sweep: frees configurations, peers and slots that are no longer of use
- *   client.c       the driver's interface: events in, effects out
+ *   client.c       the driver's interface: events in, effects out; slots.c has the memory of its operations
  *   watch.c        watches, which are no operations; watch_inside.h names their other files
  *   dispatch.c     routes each event of an operation to one of:
  *     phases.c       reads, writes and listings, across configurations
@@ -499,10 +499,6 @@ struct client {
 void chain_join(struct client *client, struct operation *write);
 /** Remove a write from its chain. Returns the next write to the same key if that may begin now, else NULL. */
 struct operation *chain_leave(struct client *client, struct operation *write);
-
-/* client.c */
-/** Free the memory of unused slots, so that a client does not stay as large as in its busiest moment. */
-void client_vacate_slots(struct client *client);
 
 /* confirm.c */
 /** Remember that an operation of this tag has completed; `key` and `view` are referenced. */

@@ -4,6 +4,7 @@
  * The same sweep frees the memory of unused slots.
  */
 #include "client/engine/engine.h"
+#include "client/engine/slots.h"
 
 /* A peer is forgotten by the second sweep that finds it unused. */
 #define SWEEP_NS UINT64_C(5000000000)
@@ -34,7 +35,7 @@ static void sweep_shard(struct client *client, struct known_shard *known, bool i
 
 static void begin_sweep(struct client *client, uint64_t now_ns)
 {
-    client_vacate_slots(client);
+    slots_vacate_unused(client);
     unsigned down_count = 0;
     for (unsigned i = client->seed_count; i < client->peer_count; i++)
         down_count += client->peers[i].address[0] && !client->peers[i].is_up;
