@@ -4,8 +4,13 @@
 
 #include <stdlib.h>
 
-/* The placeholder for slots without memory, so that loops need not test for NULL. It is never written. */
-static struct operation vacant = {.state = OP_FREE};
+/* The placeholder for slots without memory, so that loops need not test for NULL. */
+static const struct operation vacant = {.state = OP_FREE};
+
+static void set_vacant(struct client *client, uint32_t slot)
+{
+    client->operations[slot] = (struct operation *)(uintptr_t)&vacant; /* Nothing writes to a free operation. */
+}
 
 void slots_release(struct operation *operation)
 {
@@ -21,7 +26,7 @@ static void vacate(struct client *client, uint32_t slot)
     ask_destroy(&operation->ask); /* First: the ask points into the operation's configuration. */
     slots_release(operation);
     free(operation);
-    client->operations[slot] = &vacant;
+    set_vacant(client, slot);
 }
 
 struct operation *slots_take(struct client *client)
@@ -30,7 +35,7 @@ struct operation *slots_take(struct client *client)
         CHECK(client->slot_count < client->inflight_max + SPARE_SLOT_COUNT);
         if (timer_heap_reserve(&client->timers, client->slot_count + 1) != AREG_OK)
             return NULL;
-        client->operations[client->slot_count] = &vacant;
+        set_vacant(client, client->slot_count);
         client->free_slots[client->free_count++] = client->slot_count++;
     }
     const uint32_t slot = client->free_slots[client->free_count - 1];
