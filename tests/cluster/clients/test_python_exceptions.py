@@ -14,6 +14,7 @@ import itertools
 import os
 import signal
 import sys
+import threading
 import time
 import traceback
 import unittest
@@ -623,6 +624,15 @@ class Async(Blocking):
 
     def test_a_cancellation_at_any_await_does_no_harm(self) -> None:
         self.try_each(lambda number: Cancellation(number, ()))
+
+    def test_a_second_close_waits_for_the_first(self) -> None:
+        may_end, handle = threading.Event(), self.client._handle
+        handle._closer = areg._calls.Finalizer(lambda: may_end.wait(SECONDS), handle._closer)  # like a slow host
+        closes = [self.loop.create_task(self.client.close()) for _ in range(2)]
+        ended, _ = self.wait(asyncio.wait(closes, timeout=0.2))
+        may_end.set()
+        self.wait(asyncio.gather(*closes))
+        self.assertEqual(ended, set())
 
 
 if __name__ == "__main__":
