@@ -11,6 +11,7 @@
 
 struct buffer {
     atomic_uint reference_count;
+    bool is_stale; /* kept, and unused since the last sweep */
     uint8_t *memory;
     size_t bytes;
     size_t room_bytes;       /* of memory that follows this struct */
@@ -106,6 +107,22 @@ void buffer_keep_freed(size_t bytes_max)
     atomic_store(&kept.bytes_max, bytes_max);
     for (unsigned i = 0; i < KEPT_COUNT_MAX && bytes_max == 0; i++)
         drop(exchange(i, NULL));
+}
+
+void buffer_sweep_freed(void)
+{
+    for (unsigned i = 0; i < KEPT_COUNT_MAX; i++) {
+        struct buffer *buffer = exchange(i, NULL);
+        if (!buffer)
+            continue;
+        counted_acquire(buffer);
+        if (!buffer->is_stale) {
+            buffer->is_stale = true;
+            counted_release(buffer);
+            buffer = exchange(i, buffer);
+        }
+        drop(buffer);
+    }
 }
 
 /* ---------------------------------------------------------------- buffers */

@@ -34,6 +34,8 @@ void buffer_unref(struct buffer *buffer);
  * was kept. For the whole process.
  */
 void buffer_keep_freed(size_t bytes_max);
+/** Free the kept buffers that nobody has used since the last call. */
+void buffer_sweep_freed(void);
 uint8_t *buffer_at(struct buffer *buffer);
 size_t buffer_bytes(const struct buffer *buffer);
 

@@ -178,6 +178,16 @@ void hub_ask(struct areg_client *client, uint16_t line, const struct request *re
     post(client, line, clock_now_ns(), request);
 }
 
+/* Otherwise a process would keep the buffers of its busiest moment. */
+static void sweep_buffers(struct hub *hub, uint64_t now_ns)
+{
+    enum { SWEEP_PERIOD_S = 3 };
+    if (now_ns < hub->sweep_ns)
+        return;
+    hub->sweep_ns = now_ns + SWEEP_PERIOD_S * UINT64_C(1000000000);
+    buffer_sweep_freed();
+}
+
 void hub_post(struct areg_client *client)
 {
     struct hub_seat *seat = &client->seat;
@@ -186,6 +196,7 @@ void hub_post(struct areg_client *client)
     disconnect_unused(client, clock_now_ns());
     connect_peers(client);
     const uint64_t now_ns = clock_now_ns();
+    sweep_buffers(seat->hub, now_ns);
     struct client_send send;
     while (client_next_send(client->engine, now_ns, &send))
         if (send.peer_index < seat->line_count && seat->lines[send.peer_index] != LINE_NONE)

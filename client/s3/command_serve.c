@@ -10,6 +10,7 @@
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
+#include "net/daemon/idle_meter.h"
 #include "net/daemon/notify.h"
 
 #include <malloc.h>
@@ -137,7 +138,10 @@ static bool tick(struct service *service)
 static void serve(struct service *service)
 {
     struct gateway *gateway = &service->gateway;
+    struct idle_meter idle_meter = idle_meter_begin();
     for (uint64_t probed_ms = clock_now_ms(); tick(service);) {
+        if (idle_meter_was_idle(&idle_meter))
+            malloc_trim(0); /* free() returns only the end of the heap. */
         if (clock_now_ms() < probed_ms + PROBE_MS)
             continue;
         const enum areg_error error = probe(service);

@@ -1,7 +1,6 @@
 #include "server/daemon/heap.h"
 
 #include "core/buffer.h"
-#include "core/os/clock.h"
 
 #include <malloc.h>
 #include <stdbool.h>
@@ -14,8 +13,6 @@ enum {
     KEPT_BYTES_MAX = 256 << 20,
     MMAP_THRESHOLD_BYTES_MAX = 32 << 20, /* malloc refuses a larger one */
     HUGE_PAGE_BYTES = 2 << 20,
-    IDLE_PERIOD_S = 5,
-    IDLE_PERCENT_MAX = 5, /* of one core */
 };
 
 /* Keep a block allocated near the end of the pad. Otherwise a trim would unmap the pad, and lose MADV_HUGEPAGE. */
@@ -62,25 +59,7 @@ void heap_tune(struct heap *heap, uint64_t memory_bytes)
     /* All threads share one heap, so each can reuse the memory that another one has freed. */
     mallopt(M_ARENA_MAX, 1);
     ask_for_huge_pages();
-    *heap = (struct heap){.kept_bytes = (size_t)kept_bytes, .period_begin_ns = clock_now_ns()};
-}
-
-static uint64_t ns_of(struct timeval time)
-{
-    return ((uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec) * 1000;
-}
-
-/* True at the end of each period in which the process was nearly idle. */
-static bool has_been_idle(struct heap *heap)
-{
-    const uint64_t period_ns = clock_now_ns() - heap->period_begin_ns;
-    struct rusage usage;
-    if (period_ns < IDLE_PERIOD_S * UINT64_C(1000000000) || getrusage(RUSAGE_SELF, &usage) != 0)
-        return false;
-    const uint64_t busy_ns = ns_of(usage.ru_utime) + ns_of(usage.ru_stime) - heap->period_begin_cpu_ns;
-    heap->period_begin_ns += period_ns;
-    heap->period_begin_cpu_ns += busy_ns;
-    return busy_ns <= period_ns / 100 * IDLE_PERCENT_MAX;
+    *heap = (struct heap){.kept_bytes = (size_t)kept_bytes, .idle_meter = idle_meter_begin()};
 }
 
 /*
@@ -89,7 +68,7 @@ static bool has_been_idle(struct heap *heap)
  */
 void heap_trim_if_idle(struct heap *heap)
 {
-    if (has_been_idle(heap)) {
+    if (idle_meter_was_idle(&heap->idle_meter)) {
         buffer_keep_freed(0);
         malloc_trim(0);
     }

@@ -4,13 +4,14 @@
 #ifndef SERVER_DAEMON_HEAP_H
 #define SERVER_DAEMON_HEAP_H
 
+#include "net/daemon/idle_meter.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
 struct heap {
     size_t kept_bytes; /* of free memory, for the next fragments */
-    uint64_t period_begin_ns;
-    uint64_t period_begin_cpu_ns;
+    struct idle_meter idle_meter;
 };
 
 /** Call once, before the host serves. `memory_bytes` is the setting limits.memory; an eighth of it may stay with the

@@ -450,8 +450,12 @@ class Gateway(harness.Workspace):
     def await_metric(self, pattern, value):
         harness.wait_until(lambda: self.metric(pattern) == value, SECONDS_MAX, f"{pattern} is {value}")
 
+    def memory_bytes(self, field="RssAnon"):
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.search(rf"{field}:\s*(\d+)", status)[1]) << 10
+
     def peak_bytes(self):
-        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) << 10
+        return self.memory_bytes("VmHWM")
 
     def client(self, name="alice"):
         return Client(self, self.users[name])

@@ -183,6 +183,13 @@ class Spools(S3Test):
         self.start("--memory", "256MiB")
         self.transfer_many()
 
+    def test_an_idle_gateway_returns_the_memory_of_a_load(self):
+        self.start()
+        kept_bytes = self.gateway.memory_bytes() + 8 * MIB
+        self.transfer_many()
+        self.assertGreater(self.gateway.peak_bytes(), kept_bytes + 32 * MIB)
+        harness.wait_until(lambda: self.gateway.memory_bytes() < kept_bytes, 60, "the gateway is small again")
+
     def test_without_a_temporary_folder_transfers_wait_and_the_log_says_why(self):
         self.start("--memory", "256MiB", variables={"TMPDIR": "/absent"})
         self.transfer_many()

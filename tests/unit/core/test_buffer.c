@@ -202,6 +202,8 @@ static void *create_and_free(void *arg)
         memcpy(last, &arg, sizeof arg);
         CHECK(memcmp(last, &arg, sizeof arg) == 0);
         buffer_unref(buffer);
+        if (i % 8 == 0)
+            buffer_sweep_freed();
     }
     return NULL;
 }
