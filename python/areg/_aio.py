@@ -301,7 +301,6 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         self._options = seeds, pool, keys, timeout, inflight_max
         self._cache_bytes = c.cache_bytes(cache)
         self._handle, self._fd = Handle(), -1
-        self._close_lock = threading.Lock()
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
         self._lasting: set[Call[Any]] = set()  # The garbage collector must not free them before their cancel.
@@ -449,14 +448,10 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
                 future.cancel()
         for work in self._works.copy():
             work.stop()
-        closing = asyncio.get_running_loop().run_in_executor(None, self._close_handle, self._handle)
+        # Closing may wait for slow hosts.
+        closing = asyncio.get_running_loop().run_in_executor(None, self._handle.close_in_turn)
         closing.add_done_callback(self._wake_all)
         return closing
-
-    def _close_handle(self, handle: Handle) -> None:
-        """This may wait for slow hosts. A second close waits, too: until the first has ended, calls still run."""
-        with self._close_lock:
-            handle.close()
 
     def _expect(self, call: Call[Any]) -> asyncio.Future[None]:
         """A future for the call's next pause or end. Until then, the client holds what the call has borrowed."""

@@ -80,6 +80,7 @@ class Handle:
     def __init__(self) -> None:
         self.at, self._owned = ctypes.c_void_p(), ctypes.c_void_p()
         self._closer: Finalizer | None = Finalizer(functools.partial(lib.areg_close, self._owned))
+        self._close_lock = _thread.allocate_lock()
 
     def open(
         self, seeds: Seeds, pool: str | None, keys: Iterable[c.Path | None], timeout: float | None, inflight_max: int
@@ -103,6 +104,11 @@ class Handle:
     def close(self) -> None:
         self.at.value = None
         self._closer = None
+
+    def close_in_turn(self) -> None:
+        """Wait until all calls have ended, also if another thread is closing. Not for a thread that handles signals."""
+        with self._close_lock:
+            self.close()
 
 
 # The deadlines of this thread or task, each with its handle.
