@@ -178,7 +178,7 @@ void hub_ask(struct areg_client *client, uint16_t line, const struct request *re
     post(client, line, clock_now_ns(), request);
 }
 
-/* Otherwise a process would keep the buffers of its busiest moment. */
+/* Free unused buffers, so that a process does not keep its peak memory. */
 static void sweep_buffers(struct hub *hub, uint64_t now_ns)
 {
     enum { SWEEP_PERIOD_S = 3 };

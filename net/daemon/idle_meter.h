@@ -1,5 +1,5 @@
 /*
- * Tells when the process is nearly idle, for work that would slow down a load.
+ * Detects when the process is nearly idle, so that costly cleanup does not slow down requests.
  */
 #ifndef NET_DAEMON_IDLE_METER_H
 #define NET_DAEMON_IDLE_METER_H
@@ -13,7 +13,7 @@ struct idle_meter {
 };
 
 struct idle_meter idle_meter_begin(void);
-/** Call at least once a second. True once at the end of each period of 5 s in which the process was nearly idle. */
+/** Call regularly. True once at the end of each period of 5 s in which the process was nearly idle. */
 bool idle_meter_was_idle(struct idle_meter *meter);
 
 #endif

@@ -33,8 +33,8 @@ PATIENCE_S = 120
 GROWTH_MAX = 1.1
 JUDGED_SECONDS_MIN = 1800  # of each half. In a shorter one, caches and tables are still filling.
 LOAD_S = 180  # between two rests
-REST_S = 22  # In this time, idle hosts and gateways return their free memory and disk blocks.
-AT_REST = [f"memory of {name}" for name in (*LASTING, "gateway")]  # Descriptors are counted after each round.
+REST_S = 22  # In this time, idle processes return their free memory, and hosts their free disk blocks.
+AT_REST = [f"memory of {name}" for name in (*LASTING, "gateway")]  # Like the disks. All else: after each round.
 ACCOUNTS = [f"app/account/{number}" for number in range(5)]
 LOG_COUNT = 2
 

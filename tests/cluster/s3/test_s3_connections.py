@@ -185,9 +185,9 @@ class Spools(S3Test):
 
     def test_an_idle_gateway_returns_the_memory_of_a_load(self):
         self.start()
-        kept_bytes = self.gateway.memory_bytes() + 8 * MIB
+        kept_bytes, peak_bytes = self.gateway.memory_bytes() + 8 * MIB, self.gateway.peak_bytes()
         self.transfer_many()
-        self.assertGreater(self.gateway.peak_bytes(), kept_bytes + 32 * MIB)
+        self.assertGreater(self.gateway.peak_bytes(), peak_bytes + 8 * MIB)
         harness.wait_until(lambda: self.gateway.memory_bytes() < kept_bytes, 60, "the gateway is small again")
 
     def test_without_a_temporary_folder_transfers_wait_and_the_log_says_why(self):

@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -232,6 +233,29 @@ static void large_buffers_that_were_freed_are_used_again(void **state)
     buffer_keep_freed(0);
 }
 
+static size_t allocated_mib(void)
+{
+    const struct mallinfo2 heap = mallinfo2();
+    return (heap.uordblks + heap.hblkhd) / MIB;
+}
+
+static void a_sweep_frees_only_buffers_that_were_unused_since_the_last_one(void **state)
+{
+    (void)state;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    skip(); /* Their allocators have no statistics. */
+#endif
+    buffer_keep_freed(4 * MIB);
+    for (unsigned i = 0; i < 3; i++) {
+        buffer_unref(buffer_create(MIB));
+        buffer_sweep_freed();
+        assert_int_equal(allocated_mib(), 1);
+    }
+    buffer_sweep_freed();
+    assert_int_equal(allocated_mib(), 0);
+    buffer_keep_freed(0);
+}
+
 static void threads_never_get_the_same_freed_buffer(void **state)
 {
     (void)state;
@@ -256,6 +280,7 @@ int main(void)
         cmocka_unit_test(slices_are_ordered_by_their_bytes_and_a_prefix_is_smaller),
         cmocka_unit_test(threads_that_share_a_buffer_free_it_once_after_all_that_they_did),
         cmocka_unit_test(large_buffers_that_were_freed_are_used_again),
+        cmocka_unit_test(a_sweep_frees_only_buffers_that_were_unused_since_the_last_one),
         cmocka_unit_test(threads_never_get_the_same_freed_buffer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
