@@ -143,14 +143,23 @@ static struct areg_call *begin_commit(unsigned count, const char *text)
 static void a_commit_passes_the_reads_that_wait_for_it(void **state)
 {
     (void)state;
+    /* More than the tickets, but limited: until its first lock, each step of the commit queues behind all reads. */
+    enum { READ_COUNT = 8 };
     for (uint32_t inflight_max = 1; inflight_max <= 4; inflight_max *= 2) {
         reopen(inflight_max);
+        struct areg_call *reads[READ_COUNT] = {0};
         struct areg_call *commit = begin_commit(AREG_TXN_KEYS_MAX, "v");
         for (unsigned i = 0; commit->state == AREG_CALL_RUNNING; i++) {
             assert_true(i < PATIENCE_MS);
-            areg_call_free(BEGIN(GET, "k0"));
+            struct areg_call **read = &reads[i % READ_COUNT];
+            if (!*read || (*read)->state != AREG_CALL_RUNNING) {
+                areg_call_free(*read);
+                *read = BEGIN(GET, "k0");
+            }
             areg_run(client, 1);
         }
+        for (unsigned i = 0; i < READ_COUNT; i++)
+            areg_call_free(reads[i]);
         assert_int_equal(commit->count, AREG_TXN_KEYS_MAX);
         assert_memory_equal(&commit->keys[0].tag, &RUN(GET, "k0")->tag, sizeof(struct areg_tag));
         assert_ok(finish(commit));
