@@ -9,7 +9,8 @@ static const struct operation vacant = {.state = OP_FREE};
 
 static void set_vacant(struct client *client, uint32_t slot)
 {
-    client->operations[slot] = (struct operation *)(uintptr_t)&vacant; /* Nothing writes to a free operation. */
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): it only drops const; nothing writes to a free operation */
+    client->operations[slot] = (struct operation *)(uintptr_t)&vacant;
 }
 
 void slots_release(struct operation *operation)
