@@ -53,8 +53,8 @@ struct talk {
     unsigned heard_count;  /* by the host */
     unsigned job_count;
     struct job jobs[WORK_MAX];
-    struct slice kept; /* the last payload that came, for a while */
-    uint64_t room_max;
+    struct slice kept; /* the last payload that came */
+    uint64_t kept_until_ns;
 };
 
 static bool happens(struct talk *talk, unsigned permille)
@@ -158,6 +158,7 @@ static void hear_request(struct talk *talk, const struct request *request)
     assert_true(is_payload(request->payload, size_of(request->op, 0), request->op));
     slice_unref(&talk->kept);
     talk->kept = slice_ref(request->payload);
+    talk->kept_until_ns = talk->now_ns + SECOND;
     if (talk->job_count == WORK_MAX || happens(talk, 300)) {
         answer(talk, request->op);
         return;
@@ -169,6 +170,8 @@ static void hear_request(struct talk *talk, const struct request *request)
 
 static void work(struct talk *talk)
 {
+    if (talk->now_ns >= talk->kept_until_ns)
+        slice_unref(&talk->kept);
     for (unsigned i = 0; i < talk->job_count;) {
         const struct job job = talk->jobs[i];
         if (job.due_ns > talk->now_ns) {
