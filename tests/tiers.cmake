@@ -36,6 +36,8 @@ function(areg_test name tier)
     endif()
     if(CMAKE_CROSSCOMPILING)
         math(EXPR timeout "10 * ${timeout}") # It runs under qemu.
+        list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
+        list(APPEND arg_ENVIRONMENT "AREG_EMULATOR=${emulator}") # for the programs that the test starts
     endif()
     if(AREG_SANITIZE AND arg_LONG_WITH_SANITIZER)
         set(tier long)

@@ -204,8 +204,7 @@ cluster_test(scrub_commands suite)
 
 # releases/
 if(CMAKE_CROSSCOMPILING)
-    list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
-    cluster_script(cluster.arm64 arm64 suite ALONE BUILD dev ENVIRONMENT "AREG_EMULATOR=${emulator}")
+    cluster_script(cluster.arm64 arm64 suite ALONE BUILD dev)
 else()
     areg_test(arm64 long ALONE NO_SANITIZER COMMAND ${PROJECT_SOURCE_DIR}/scripts/arm64.sh)
     set_property(DIRECTORY APPEND PROPERTY listed_scripts ${CMAKE_CURRENT_SOURCE_DIR}/releases/test_arm64.py)

@@ -228,7 +228,7 @@ static char *tell_in_another_process(const char *program)
         dup2(ends[1], STDOUT_FILENO);
         close(ends[0]);
         close(ends[1]);
-        execl("/proc/self/exe", program, "tell", (char *)NULL);
+        execl("/bin/sh", "sh", "-c", "exec $AREG_EMULATOR \"$0\" tell", program, (char *)NULL);
         _exit(127);
     }
     close(ends[1]);

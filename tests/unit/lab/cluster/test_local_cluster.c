@@ -3,6 +3,7 @@
 
 #include "core/cli/file.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -399,7 +400,8 @@ static void a_process_is_there_until_its_last_thread_has_gone(void **state)
     int ready_fd;
     struct process process;
     snprintf(log, sizeof log, "%s/log", world->dir);
-    char *const argv[] = {(char[]){"/proc/self/exe"}, (char[]){"lose-first-thread"}, NULL};
+    char script[] = "exec $AREG_EMULATOR \"$0\" lose-first-thread";
+    char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, program_invocation_name, NULL};
     assert_int_equal(process_spawn(argv, log, PROCESS_STAYS, &process, &ready_fd), AREG_OK);
     assert_int_equal(read(ready_fd, text, sizeof text), 5);
     close(ready_fd);
