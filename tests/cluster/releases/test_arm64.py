@@ -50,7 +50,7 @@ class Mixed(unittest.TestCase):
         application.create_pools(harness.BIN_DIR)
         application.write(harness.BIN_DIR)
         self.move(cluster, self.arm, "s1", "s2", "s4")
-        flags = "--timeout", "60s", "--rate", "20"
+        flags = "--timeout", "60s"
         load = harness.Load(cluster, ["--keys", 10, "--value", "100..1MiB"], clients=1, flags=flags, bin_dirs=both)
         for pool in "default", "orders", "objects":
             must(arm.reconfig("pool", "set", pool, "--code", "ec:3+2", seconds_max=300))
