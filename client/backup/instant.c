@@ -305,7 +305,7 @@ bool instant_take(struct snapshot *snapshot, const struct instant_request *reque
         return !backup->error;
     if (!snapshot->spool->reset(snapshot->spool) || !recall_earlier(&instant, request->earlier) ||
         !read_all(&instant) || !find_instant(&instant))
-        return false;
+        return false; /* NOLINT(clang-analyzer-unix.Malloc): it does not see the cleanup by instant_fini() */
     snapshot_sort(snapshot);
     backup->snapshot = snapshot;
     backup->report.instant_count++;
