@@ -347,7 +347,8 @@ note "$(cat "$demo"/load-*.jsonl | wc -l) operations recorded"
 
 event "measure the storage"
 nap_ms 1000
-stored=$(reconfig status --json | grep -o '"fragment_bytes":[0-9]*' | awk -F: '{ sum += $2 } END { print sum }')
+stored=$(reconfig status --json | python3 -c 'import json, sys
+print(sum(host["status"]["store"]["fragment_bytes"] for host in json.load(sys.stdin)["hosts"]))')
 live=$((key_count * value_kib * 1024 + (8 << 20)))
 ratio=$(awk -v stored="$stored" -v live="$live" 'BEGIN { printf "%.2f", stored / live }')
 note "the hosts store $ratio bytes for each byte of the values"

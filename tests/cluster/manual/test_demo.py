@@ -17,6 +17,7 @@ class Demo(unittest.TestCase):
         for configuration in ("c1 ec:3+2", "c2 ec:3+2 on s1 s2 s6 s4 s7", "c3 ec:6+3"):
             self.assertIn(configuration, text)
         self.assertRegex(text, r"shards on each host: .*s13:1\d ")  # about 16 * 9 / 11
+        self.assertRegex(text, r"the hosts store [12]\.\d\d bytes")  # 9 / 6, and what they have not dropped yet
         self.assertRegex(text, r"[1-9]\d* operations .*; 0 failed without effect, 0 of unknown outcome")
         self.assertIn("linearizable by versions, and by values alone", text)
 
