@@ -97,6 +97,7 @@ class Holding:
 
     def _hold(self, state: c.CCall) -> None:
         self._note_lease(state)
+        self._keeping = None  # First, since the thread that renewed the former lease may call its on_end() only now.
         self._token, self._is_held, self._is_unsure = state.token, True, False
         if self.lost.is_set():
             self.lost.clear()

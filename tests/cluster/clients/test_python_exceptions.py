@@ -18,10 +18,12 @@ import threading
 import time
 import traceback
 import unittest
+import warnings
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from types import FrameType
 from typing import Any, NamedTuple
+from unittest import mock
 
 import harness
 from harness import IS_SLOW, slow
@@ -321,6 +323,19 @@ class Cancellation(Trap):
         return self.trace if is_in_package(frame) else None
 
 
+class Switch(Trap):
+    """Calls a function between two lines, as another thread may."""
+
+    def __init__(self, number: int, function: Callable[[], None]) -> None:
+        super().__init__(number, ("line",))
+        self.function = function
+
+    def trace(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if event in self.events and self.is_due(frame):
+            self.function()
+        return self.trace if is_in_package(frame) else None
+
+
 class Alarm(Trap):
     """A real signal. It spares asyncio's own code, which an exception can break."""
 
@@ -351,6 +366,8 @@ class Blocking(unittest.TestCase):
     is_async = False
 
     def setUp(self) -> None:
+        self.enterContext(warnings.catch_warnings())
+        warnings.filterwarnings("ignore", "the writer of .* was dropped")  # So many of them would bury a failure.
         self.loop = asyncio.new_event_loop()
         self.addCleanup(self.loop.close)
         self.logged: list[Any] = []
@@ -617,6 +634,23 @@ class Blocking(unittest.TestCase):
         random, uses = harness.seeded_random(), list(self.uses())
         for number in range(10_000 if IS_SLOW else 500):
             self.attempt(*random.choice(uses), Alarm(number, 10 ** random.uniform(-5.5, -3), self.is_async))
+
+    def test_the_late_end_of_its_former_renewals_does_not_mark_a_lock_as_lost(self) -> None:
+        keep = self.enterContext(mock.patch.object(self.client, "_keep", wraps=self.client._keep))
+        lock = self.client.lock(next(KEYS), lease=SECONDS, auto_renew=True)
+        self.wait(lock.acquire())
+        for number in itertools.count():
+            self.wait(lock.release())
+            *_, on_end = keep.call_args.args
+            switch = Switch(number, on_end)
+            try:
+                switch.arm()
+                self.wait(lock.acquire())
+            finally:
+                switch.disarm()
+            self.assertFalse(lock.lost.is_set(), switch.place)
+            if not switch.place:
+                break
 
 
 class Async(Blocking):
