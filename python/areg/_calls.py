@@ -79,7 +79,10 @@ class Handle:
 
     def __init__(self) -> None:
         self.at, self._owned = ctypes.c_void_p(), ctypes.c_void_p()
-        self._closer: Finalizer | None = Finalizer(functools.partial(lib.areg_close, self._owned))
+        # The destructors of a reference cycle run in any order, so another one may still use `at` after this one.
+        steps = functools.partial(setattr, self.at, "value", None), functools.partial(lib.areg_close, self._owned)
+        run_steps = functools.partial(list, map(operator.methodcaller("__call__"), steps))
+        self._closer: Finalizer | None = Finalizer(run_steps)
         self._close_lock = _thread.allocate_lock()
 
     def open(

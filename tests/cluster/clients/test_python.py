@@ -467,6 +467,28 @@ class Ordinary(unittest.TestCase):
         self.assertEqual(queue.jobs(), [])
         self.assertRaises(areg.NotFound, queue.retry, bad)
 
+    def test_a_client_that_is_collected_with_a_cycle_is_closed_for_later_destructors(self) -> None:
+        program = """if True:
+            import areg, gc, sys
+            gc.disable()
+            client = areg.Client(sys.argv[1])
+
+            class Owner:
+                def __del__(self):
+                    try:
+                        self.client.get("key")
+                    except areg.InvalidArgument as error:
+                        print(error)
+
+            owner = Owner()
+            owner.client, owner.cycle = client, owner
+            del client, owner
+            gc.collect()
+        """
+        environment = {**os.environ, "PYTHONPATH": str(PYTHON_DIR), "MALLOC_PERTURB_": "165"}
+        output = subprocess.check_output([sys.executable, "-c", program, cluster.seeds], env=environment, timeout=60)
+        self.assertEqual(output, b"the client is closed\n")
+
     def test_a_job_that_has_ended_is_stale(self) -> None:
         queue = self.client.queue(self.key)
         queue.push(b"")

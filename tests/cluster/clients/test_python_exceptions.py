@@ -517,6 +517,7 @@ class Blocking(unittest.TestCase):
             raise
         finally:
             self.logged.clear()
+            self.swallowed.clear()
 
     def check_result(self, result: Any, expected: Any) -> None:
         if inspect.isclass(expected):
