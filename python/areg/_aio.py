@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import ctypes
 import functools
+import gc
 import inspect
 import math
 import os
@@ -515,11 +516,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
     def _cancel_dropped(self, _: object = None) -> None:
         while self._dropped:
             call = self._dropped[0]
-            if id(call) not in self._running:
-                self._expect(call)
-            lib.areg_call_cancel(self._handle.at, call.at)
-            if not call.is_running():
-                self._wake(id(call))
+            if not gc.is_finalized(call):  # A paused call is freed with a task that nothing refers to.
+                if id(call) not in self._running:
+                    self._expect(call)
+                lib.areg_call_cancel(self._handle.at, call.at)
+                if not call.is_running():
+                    self._wake(id(call))
             self._lasting.discard(call)
             del self._dropped[0]
 

@@ -12,12 +12,13 @@ import contextvars
 import ctypes
 import enum
 import functools
+import gc
 import inspect
 import operator
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
+from typing import Any, Final, Generic, NamedTuple, NoReturn, TypeVar, Union
 
 from . import _library as c
 from ._errors import BY_CODE, Canceled, Error, InvalidArgument, MaybeApplied
@@ -74,12 +75,26 @@ class Finalizer:
         self.free, self._kept = free, kept
 
 
+class Resource(Finalizer):
+    """Memory of the library. The destructors of a reference cycle run in any order, so one may find it freed."""
+
+    def __init__(self, free: Callable[[Any], object], at: Any) -> None:
+        self.free, self._at = functools.partial(free, at), at
+
+    @property
+    def at(self) -> Any:
+        return self._refuse() if gc.is_finalized(self) else self._at
+
+    def _refuse(self) -> NoReturn:
+        raise InvalidArgument("the garbage collector has freed this object: do not use it in a destructor")
+
+
 class Handle:
     """A handle of the library. `at` becomes NULL when it is closed, and the library then refuses it."""
 
     def __init__(self) -> None:
         self.at, self._owned = ctypes.c_void_p(), ctypes.c_void_p()
-        # The destructors of a reference cycle run in any order, so another one may still use `at` after this one.
+        # Another destructor of the same reference cycle may still use `at`.
         steps = functools.partial(setattr, self.at, "value", None), functools.partial(lib.areg_close, self._owned)
         run_steps = functools.partial(list, map(operator.methodcaller("__call__"), steps))
         self._closer: Finalizer | None = Finalizer(run_steps)
@@ -169,7 +184,7 @@ def check(code: int, at: ctypes.c_void_p, *, is_complete: bool = False) -> None:
         raise c.error_of(code, lib.areg_detail(at), is_complete=is_complete)
 
 
-class Call(Finalizer, Generic[T]):
+class Call(Resource, Generic[T]):
     """A struct areg_call, with its request. Subclasses turn its pauses and its end into something else."""
 
     is_open = False  # it has begun, and has been neither finished nor abandoned
@@ -184,25 +199,25 @@ class Call(Finalizer, Generic[T]):
             request.timeout_ms = c.milliseconds(timeout)
         for field in fields:
             setattr(request, field, fields[field])
-        self.kind, self.result, self.request, self.at = kind, result, request, c.CALL()
-        self.free = functools.partial(lib.areg_call_free, self.at)
+        self.kind, self.result, self.request = kind, result, request
+        Resource.__init__(self, lib.areg_call_free, c.CALL())
 
     def is_running(self) -> bool:
-        return bool(self.at) and self.at.contents.state == c.RUNNING
+        return bool(at := self.at) and at.contents.state == c.RUNNING
 
     def proceed(self, handle: ctypes.c_void_p) -> None:
         """Begin the call, or resume it after a pause."""
-        self.is_open = True
-        if not self.at and _DUES.get():
+        self.is_open, at = True, self.at
+        if not at and _DUES.get():
             code = _begin_due(handle, self)
-        elif not self.at:
-            code = lib.areg_call_begin(handle, ctypes.byref(self.request), ctypes.byref(self.at))
-        elif self.at.contents.state != c.PAUSED:
+        elif not at:
+            code = lib.areg_call_begin(handle, ctypes.byref(self.request), ctypes.byref(at))
+        elif at.contents.state != c.PAUSED:
             return
         elif isinstance(self.answer, bytes):
-            code = lib.areg_call_resume(handle, self.at, 1, self.answer, len(self.answer))
+            code = lib.areg_call_resume(handle, at, 1, self.answer, len(self.answer))
         else:
-            code = lib.areg_call_resume(handle, self.at, 2 if self.answer is DELETE else 0, None, 0)
+            code = lib.areg_call_resume(handle, at, 2 if self.answer is DELETE else 0, None, 0)
         if code:
             check(code, handle, is_complete=self.kind > Kind.LIST)
 

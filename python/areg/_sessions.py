@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Optional, TypeVar
 
 from . import _library as c
 from . import _registers as registers
-from ._calls import Call, Finalizer, check, public
+from ._calls import Call, Finalizer, Resource, check, public
 from ._errors import InvalidArgument, NotFound, Stale
 from ._library import lib
 from ._registers import Base
@@ -43,17 +43,17 @@ class BaseSession:
             raise TypeError(f"max_age is a number of seconds, not {max_age!r}")
         text = None if token is None else token.replace("\0", "?").encode("ascii", "replace")
         max_age_ms = c.wait_milliseconds(max_age, "max_age")
-        self._client, self._handle, self._at = client, client._handle.at, ctypes.c_void_p()
-        self._freer = Finalizer(functools.partial(lib.areg_session_free, self._at))
-        client._use(lambda at: check(lib.areg_session_begin(at, text, max_age_ms, self._at), at, is_complete=True))
+        self._client, self._handle, session = client, client._handle.at, ctypes.c_void_p()
+        self._session = Resource(lib.areg_session_free, session)
+        client._use(lambda at: check(lib.areg_session_begin(at, text, max_age_ms, session), at, is_complete=True))
 
     def token(self) -> str:
         """The text with which any client continues this session."""
-        return str(lib.areg_session_token(self._at, ctypes.create_string_buffer(_TEXT_BYTES)).decode())
+        return str(lib.areg_session_token(self._session.at, ctypes.create_string_buffer(_TEXT_BYTES)).decode())
 
     def include(self) -> None:
         """Make all operations that have ended by now part of the session, such as a transaction beside it."""
-        lib.areg_session_include(self._at)
+        lib.areg_session_include(self._session.at)
 
     def __enter__(self: S) -> S:
         return self
@@ -67,7 +67,7 @@ class BaseSession:
                 raise InvalidArgument("the client is closed")
             if handle is not self._handle:
                 raise InvalidArgument("the client was opened again: begin a new session with this one's token")
-            return function(self._at, name, len(name), *arguments)
+            return function(self._session.at, name, len(name), *arguments)
 
         name = c.key_bytes(key)
         return self._client._use(call)  # type: ignore[no-any-return]

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from . import _library as c
-from ._calls import LEAVE, Call, Finalizer
+from ._calls import LEAVE, Call, Finalizer, Resource
 from ._errors import InvalidArgument, Stale
 from ._library import Data, Kind, Tag, lib
 from ._registers import Base, _Asking, _pointer_to, data_of, nothing
@@ -62,21 +62,21 @@ class BaseTransaction:
     _is_discarded = False
 
     def __init__(self, client: Any, timeout: float | None = None) -> None:
-        self._client, self._at, self._timeout = client, ctypes.c_void_p(), timeout
-        self._freer = Finalizer(functools.partial(lib.areg_txn_free, self._at))
+        self._client, self._timeout = client, timeout
+        self._txn = Resource(lib.areg_txn_free, ctypes.c_void_p())
 
     def _open(self, saved: Data | None) -> None:
         content = None if saved is None else c.data_bytes(saved)
         if content is None:
-            code = lib.areg_txn_begin(None, self._at)
+            code = lib.areg_txn_begin(None, self._txn.at)
         else:
-            code = lib.areg_txn_load(None, content, len(content), self._at)
+            code = lib.areg_txn_load(None, content, len(content), self._txn.at)
         if code:
             raise c.error_of(code, None if content is None else b"these are not the unchanged bytes of save()")
 
     def _use(self, function: Callable[..., int], *arguments: object) -> None:
-        if code := self._client._use(lambda _: function(self._at, *arguments)):
-            raise c.error_of(code, lib.areg_txn_detail(self._at), is_complete=True)
+        if code := self._client._use(lambda _: function(self._txn.at, *arguments)):
+            raise c.error_of(code, lib.areg_txn_detail(self._txn.at), is_complete=True)
 
     def _limit(self, timeout: float | None) -> float | None:
         return self._timeout if timeout is None else timeout
@@ -123,7 +123,7 @@ class BaseTransaction:
 
     def _reading(self, names: list[bytes], timeout: float | None, result: Callable[[Any], T]) -> Call[T]:
         keys = (c.CNewKey * len(names))(*[c.CNewKey(name, len(name)) for name in names])
-        fields = {"txn": self._at, "keys": keys, "key_count": len(names)}
+        fields = {"txn": self._txn.at, "keys": keys, "key_count": len(names)}
         timeout = self._limit(timeout)
         return Call(Kind.TXN_GET, b"", timeout, lambda state: result(state.entries[: state.count]), **fields)
 
@@ -141,7 +141,7 @@ class BaseTransaction:
 
     def _expect(self, key: str | bytes, tag: Base, *, timeout: float | None = None) -> Call[None]:
         """Require this tag; None: that the key has no value. Otherwise raise Stale, and fail without another try."""
-        return Call(Kind.TXN_EXPECT, key, self._limit(timeout), nothing, txn=self._at, base=_pointer_to(tag))
+        return Call(Kind.TXN_EXPECT, key, self._limit(timeout), nothing, txn=self._txn.at, base=_pointer_to(tag))
 
     def _commit(
         self,
@@ -158,7 +158,8 @@ class BaseTransaction:
         """
         self._check_complete()
         self._needs_commit, name = False, _request_key(request, keep)
-        call = Call(Kind.TXN_COMMIT, name, self._limit(timeout), data_of, txn=self._at, ttl_ms=c.ttl_milliseconds(keep))
+        keep_ms = c.ttl_milliseconds(keep)
+        call = Call(Kind.TXN_COMMIT, name, self._limit(timeout), data_of, txn=self._txn.at, ttl_ms=keep_ms)
         if reply is not None:
             with contextlib.suppress(Stale):  # The commit reports it, unless the request key has a reply.
                 self._set_reply(reply)
@@ -180,7 +181,8 @@ class _Transact(_Asking[Any]):
 
     def ask(self) -> Any:
         self.answer, self.stale, self.txn = LEAVE, None, self.client._Transaction(self.client)
-        self.txn._at.value = lib.areg_txn_ref(self.at.contents.txn)
+        at = self.txn._txn.at
+        at.value = lib.areg_txn_ref(self.at.contents.txn)
         return self.function(self.txn)
 
     def take_answer(self, answer: Any) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import functools
+import gc
 import importlib
 import inspect
 import json
@@ -373,6 +374,46 @@ class Async(unittest.IsolatedAsyncioTestCase):
             await other
 
 
+class Cycles(unittest.IsolatedAsyncioTestCase):
+    def setUp(self) -> None:
+        gc.disable()  # Then one collection runs the destructors from the oldest object to the newest.
+        self.addCleanup(gc.enable)
+
+    def test_a_destructor_cannot_use_what_the_collector_has_freed(self) -> None:
+        client, errors = self.enterContext(areg.Client(cluster.seeds, timeout=30)), []
+
+        class Owner:
+            def __init__(self, thing: Any, use: Any) -> None:
+                self.thing, self.use, self.cycle = thing, use, self
+
+            def __del__(self) -> None:
+                try:
+                    self.use(self.thing)
+                except areg.InvalidArgument as error:
+                    errors.append(str(error).partition(":")[0])
+
+        Owner(areg.Client(cluster.seeds), lambda other: other.get(self.id()))
+        Owner(client.session(), areg.Session.token)
+        Owner(client.transaction(), areg.Transaction.save)
+        Owner(client.begin_put(self.id(), b""), areg.Pending.result)
+        gc.collect()
+        self.assertEqual(errors, ["the client is closed"] + 3 * ["the garbage collector has freed this object"])
+
+    async def test_a_client_goes_on_after_a_task_is_collected_in_an_update(self) -> None:
+        has_begun = asyncio.Event()
+
+        async def wait_forever(_: object) -> None:
+            has_begun.set()
+            await asyncio.Future()
+
+        async with areg.AsyncClient(cluster.seeds, timeout=30) as client:
+            asyncio.create_task(client.update(self.id(), wait_forever))
+            await asyncio.wait_for(has_begun.wait(), 30)
+            with self.assertLogs("asyncio"):  # It reports the task.
+                gc.collect()
+            self.assertEqual(await client.increment(self.id()), 1)
+
+
 class Ordinary(unittest.TestCase):
     def setUp(self) -> None:
         self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
@@ -466,28 +507,6 @@ class Ordinary(unittest.TestCase):
             mend(bad)
         self.assertEqual(queue.jobs(), [])
         self.assertRaises(areg.NotFound, queue.retry, bad)
-
-    def test_a_client_that_is_collected_with_a_cycle_is_closed_for_later_destructors(self) -> None:
-        program = """if True:
-            import areg, gc, sys
-            gc.disable()
-            client = areg.Client(sys.argv[1])
-
-            class Owner:
-                def __del__(self):
-                    try:
-                        self.client.get("key")
-                    except areg.InvalidArgument as error:
-                        print(error)
-
-            owner = Owner()
-            owner.client, owner.cycle = client, owner
-            del client, owner
-            gc.collect()
-        """
-        environment = {**os.environ, "PYTHONPATH": str(PYTHON_DIR), "MALLOC_PERTURB_": "165"}
-        output = subprocess.check_output([sys.executable, "-c", program, cluster.seeds], env=environment, timeout=60)
-        self.assertEqual(output, b"the client is closed\n")
 
     def test_a_job_that_has_ended_is_stale(self) -> None:
         queue = self.client.queue(self.key)
