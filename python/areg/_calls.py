@@ -86,7 +86,7 @@ class Resource(Finalizer):
         return self._refuse() if gc.is_finalized(self) else self._at
 
     def _refuse(self) -> NoReturn:
-        raise InvalidArgument("the garbage collector has freed this object: do not use it in a destructor")
+        raise InvalidArgument("the garbage collector has freed this object: use it before its owner is dropped")
 
 
 class Handle:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -91,7 +92,7 @@ class Watch(Iterator[watches.Event]):
 
     def close(self) -> None:
         """End the watch."""
-        if self._call:
+        if self._call and not gc.is_finalized(self._call):
             self._client._use(lib.areg_call_cancel, self._call.at)
         self._call = None
 

@@ -396,6 +396,7 @@ class Cycles(unittest.IsolatedAsyncioTestCase):
         Owner(client.session(), areg.Session.token)
         Owner(client.transaction(), areg.Transaction.save)
         Owner(client.begin_put(self.id(), b""), areg.Pending.result)
+        Owner(client.watch(self.id()), areg.Watch.close)  # This has nothing left to do.
         gc.collect()
         self.assertEqual(errors, ["the client is closed"] + 3 * ["the garbage collector has freed this object"])
 
