@@ -33,9 +33,10 @@ class Usage(unittest.TestCase):
             self.assertEqual(self.du("--pool", pool, "nobody"), ({}, 0, 0))
         self.assertRegex(must(self.cluster.areg("du")).stdout, rb"30.3 KiB +2 +ann/\n(.*\n)*.* 4 +total\n")
 
-        def usage() -> Any:
+        def usage(name: str) -> Any:
             pools = json.loads(self.cluster.reconfig("status", "--json").stdout)["pools"]
-            return {pool["name"]: (pool["usage"]["keys"], pool["usage"]["value_bytes"]) for pool in pools}
+            counted = next(pool["usage"] for pool in pools if pool["name"] == name)
+            return (counted["keys"], counted["value_bytes"]) if counted else (0, 0)
 
         def samples() -> list[float]:
             page = harness.scrape(self.cluster.metrics_addresses()["s1"])
@@ -43,8 +44,9 @@ class Usage(unittest.TestCase):
                     if name.startswith(f"areg_cluster_pool_{metric}{{") and 'pool="default"' in name]  # fmt: skip
 
         harness.wait_until(lambda: samples() == [4, total], 60, "the metrics show the pool's usage")
-        self.assertEqual(usage()["default"], (4, total))
-        self.assertGreaterEqual(usage()["files"][1], total)
+        # Each host counts at its own time, up to a second after a write.
+        harness.wait_until(lambda: usage("files")[1] >= total, 60, "status shows the objects' bytes")
+        harness.wait_until(lambda: usage("default") == (4, total), 60, "status shows the registers' usage")
         self.assertRegex(must(self.cluster.reconfig("status")).stdout, rb"holds: .*4 keys")
 
 
