@@ -9,6 +9,7 @@
 #include "reconfig/run/checks.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/past.h"
+#include "reconfig/run/sharing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -183,7 +184,7 @@ static enum exit_code find_facts(struct autopilot_run *it, struct cluster_view *
     it->has_rates = measured.has_rates && facts->state == AUTOPILOT_SETTLED;
     if (!is_healthy(it, view))
         facts->state = AUTOPILOT_DEGRADED;
-    if (facts->state == AUTOPILOT_SETTLED && measured.is_shared && !it->counts_shared)
+    if (facts->state == AUTOPILOT_SETTLED && !it->counts_shared && sharing_is_possible(admin->inquiry, &view->shards))
         facts->state = AUTOPILOT_SHARED;
     limit_hosts(it, shards_founded_map(&view->shards));
     return EXIT_CODE_OK;

@@ -140,19 +140,6 @@ static void note_registers(const struct measuring *measuring, const struct host_
     set_size(measuring->measured, register_count, bytes);
 }
 
-static bool is_shared(const struct shards *shards, const struct pool_size *sizes)
-{
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        const struct pool_size *size = &sizes[map_pool_of_shard(shards->map, shard->shard) - shards->map->pools];
-        if (shard->is_selected || shard->shard == MAP_SHARD || (size->is_known && size->register_count == 0))
-            continue;
-        for (unsigned i = 0; shard->has_current && i < shard->current.member_count; i++)
-            if (shards_select_host(shards, &shard->current.members[i].id))
-                return true;
-    }
-    return false;
-}
-
 /* The hosts' totals are those of all pools, so one pool among several is measured by its keys. */
 static enum areg_error measure_pool(struct inquiry *inquiry, const struct shards *shards, struct measured *measured)
 {
@@ -169,7 +156,6 @@ static enum areg_error measure_pool(struct inquiry *inquiry, const struct shards
         &sizes[map_pool_of_shard(shards->map, inquiry->pool->shard_first) - shards->map->pools];
     if (size->is_known && (size->value_bytes > 0 || size->register_count == 0))
         set_size(measured, size->register_count, size->value_bytes);
-    measured->is_shared = is_shared(shards, sizes);
     return error;
 }
 

@@ -11,7 +11,6 @@
 /** A field is zero if no host reported it. */
 struct measured {
     bool has_rates; /* at least one host reported its request counters twice */
-    bool is_shared; /* the rates may include another pool: it has values, and one of the same hosts */
     double reads_per_s;
     double writes_per_s;
     uint64_t value_bytes;    /* mean size of written values; without writes, of stored values */

@@ -137,6 +137,7 @@ class AutopilotTest(unittest.TestCase):
             pilot = Autopilot(cluster, *flags)
             pilot.expect("wait", "--shared")
             must(pilot.stop())
+            self.assertEqual(pilot.changes(), [])
 
             pilot = Autopilot(cluster, *flags, "--shared")
             self.assertEqual(pilot.expect("changed")["code"], "rs:5,3")
@@ -148,6 +149,27 @@ class AutopilotTest(unittest.TestCase):
             ended = harness.finish(pilot.process, 90)
             self.assertEqual(ended.returncode, 3)
             self.assertIn(b"pool photos has been deleted", ended.stderr)
+
+    def test_it_finds_the_only_value_of_another_pool_in_any_of_many_shards(self):
+        with Cluster(3, "repl:3", sync="none") as cluster:
+            must(cluster.reconfig("pool", "create", "wide", "--code", "repl:3", "--shards", 256))
+            must(cluster.reconfig("pool", "create", "files", "--code", "repl:3", "--shards", 1, "--objects"))
+
+            def first_reason():
+                pilot = Autopilot(cluster, "--pool", "default")
+                reason = pilot.expect("wait", "load")["reason"]
+                must(pilot.stop())
+                return reason
+
+            self.assertIn("too little load", first_reason())
+            for key in "abc":
+                must(cluster.areg("put", "--pool", "wide", key, "value"))
+                self.assertIn("--shared", first_reason())
+                must(cluster.areg("del", "--pool", "wide", key))
+            pilot = Autopilot(cluster, "--pool", "default")
+            pilot.expect("wait", "too little load")
+            must(cluster.areg("put", "--pool", "files", "object", "value"))
+            pilot.expect("wait", "--shared")
 
     @slow
     def test_the_cooldown_ends_although_other_changes_keep_cutting_the_history(self):
