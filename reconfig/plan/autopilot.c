@@ -84,6 +84,10 @@ static struct autopilot_decision judge(const struct advise_wish *wish, const str
     if (facts->state == AUTOPILOT_SHARED)
         return decided(AUTOPILOT_WAIT, code,
                        "the load may be that of another pool on the same hosts; to count it anyway, give --shared");
+    if (facts->state == AUTOPILOT_UNLISTED)
+        return decided(AUTOPILOT_WAIT, code,
+                       "cannot list another pool on the same hosts; check areg-reconfig status and your key's limits, "
+                       "or give --shared");
     if (!latency_knows(code))
         return decided(AUTOPILOT_KEEP, code, "there is no prediction for this kind of code");
     if (op_count < AUTOPILOT_OP_COUNT_MIN || facts->workload.register_count == 0)

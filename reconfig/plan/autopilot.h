@@ -19,6 +19,7 @@ enum autopilot_state {
     AUTOPILOT_MOVING,    /* hosts move registers for an autopilot's change */
     AUTOPILOT_ABANDONED, /* an autopilot's change is incomplete, and nothing works on it */
     AUTOPILOT_SHARED,    /* the measured load may be that of another pool */
+    AUTOPILOT_UNLISTED,  /* another pool on the same hosts cannot be listed, so it may have values */
 };
 
 /** What one measurement has found. */

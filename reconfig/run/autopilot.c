@@ -184,8 +184,11 @@ static enum exit_code find_facts(struct autopilot_run *it, struct cluster_view *
     it->has_rates = measured.has_rates && facts->state == AUTOPILOT_SETTLED;
     if (!is_healthy(it, view))
         facts->state = AUTOPILOT_DEGRADED;
-    if (facts->state == AUTOPILOT_SETTLED && !it->counts_shared && sharing_is_possible(admin->inquiry, &view->shards))
-        facts->state = AUTOPILOT_SHARED;
+    if (facts->state == AUTOPILOT_SETTLED && !it->counts_shared) {
+        const enum sharing sharing = sharing_find(admin->inquiry, &view->shards);
+        if (sharing != SHARING_NONE)
+            facts->state = sharing == SHARING_FOUND ? AUTOPILOT_SHARED : AUTOPILOT_UNLISTED;
+    }
     limit_hosts(it, shards_founded_map(&view->shards));
     return EXIT_CODE_OK;
 }
@@ -240,7 +243,9 @@ static enum exit_code change(struct autopilot_run *it, struct shards *shards, co
 
 static enum exit_code act(struct autopilot_run *it, struct shards *shards)
 {
-    if (it->has_open_change && (it->facts.state == AUTOPILOT_SETTLED || it->facts.state == AUTOPILOT_SHARED)) {
+    const enum autopilot_state state = it->facts.state;
+    const bool is_settled = state == AUTOPILOT_SETTLED || state == AUTOPILOT_SHARED || state == AUTOPILOT_UNLISTED;
+    if (it->has_open_change && is_settled) {
         it->has_open_change = false;
         if (code_equal(it->facts.current.code, it->open_code))
             close_change(it);

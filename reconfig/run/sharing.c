@@ -5,12 +5,11 @@
 /* Shards that are listed at a time. */
 enum { WINDOW_COUNT = 64 };
 
-enum probe_state { PROBE_UNFINISHED, PROBE_EMPTY, PROBE_MAY_HAVE_VALUES };
-
 /* The search for a value in one shard. */
 struct probe {
     uint32_t shard;
-    enum probe_state state;
+    enum sharing result; /* so far */
+    bool has_ended;
     struct slice after; /* counted; all keys up to this one are deleted */
     struct port_op op;
 };
@@ -18,57 +17,45 @@ struct probe {
 static void take_page(struct client_done *done, void *arg)
 {
     struct probe *probe = arg;
-    if (done->error || done->page.bytes > 0) {
-        probe->state = PROBE_MAY_HAVE_VALUES;
-    } else if (done->has_more) {
-        slice_unref(&probe->after);
+    probe->result = done->error ? SHARING_UNKNOWN : done->page.bytes > 0 ? SHARING_FOUND : SHARING_NONE;
+    probe->has_ended = probe->result != SHARING_NONE || !done->has_more;
+    slice_unref(&probe->after);
+    if (!probe->has_ended)
         probe->after = slice_ref(done->more_after);
-    } else {
-        probe->state = PROBE_EMPTY;
-    }
 }
 
-/* The first key is usually enough. Whole pages are for passing tombstones. */
-static void ask_page(struct port *port, struct probe *probe, uint64_t deadline_ns)
+/* The first key is usually enough. After a tombstone, ask for full pages. */
+static void ask_page(struct inquiry *inquiry, struct probe *probe)
 {
     const struct client_op request = {.kind = CLIENT_LIST,
                                       .shard = probe->shard,
-                                      .deadline_ns = deadline_ns,
+                                      .deadline_ns = inquiry_deadline_ns(inquiry),
                                       .list = {.after = probe->after,
                                                .key_count_max = probe->after.bytes > 0 ? KEY_PAGE_COUNT_MAX : 1,
                                                .hears_all = true}};
     probe->op = (struct port_op){.outcome = take_page, .arg = probe};
-    const enum areg_error error = port_submit(port, &request, &probe->op);
-    const bool can_wait = error == AREG_EBUSY && port->running_count > 0;
+    const enum areg_error error = port_submit(inquiry->port, &request, &probe->op);
+    const bool can_wait = error == AREG_EBUSY && inquiry->port->running_count > 0;
     if (error && !can_wait)
-        probe->state = PROBE_MAY_HAVE_VALUES;
+        probe->result = SHARING_UNKNOWN;
 }
 
-static bool run_probes(struct port *port, struct probe *probes, unsigned count, uint64_t deadline_ns)
+/* It may leave operations running. */
+static enum sharing run_probes(struct inquiry *inquiry, struct probe *probes, unsigned count)
 {
     do {
         unsigned empty_count = 0;
         for (struct probe *probe = probes; probe < probes + count; probe++) {
-            if (probe->state == PROBE_UNFINISHED && probe->op.id == 0)
-                ask_page(port, probe, deadline_ns);
-            if (probe->state == PROBE_MAY_HAVE_VALUES)
-                return false;
-            empty_count += probe->state == PROBE_EMPTY;
+            if (!probe->has_ended && probe->op.id == 0)
+                ask_page(inquiry, probe);
+            if (probe->result != SHARING_NONE)
+                return probe->result;
+            empty_count += probe->has_ended;
         }
         if (empty_count == count)
-            return true;
-    } while (port_now_ns(port) < deadline_ns && port_wait(port, deadline_ns));
-    return false;
-}
-
-static bool are_empty(struct port *port, struct probe *probes, unsigned count, uint64_t deadline_ns)
-{
-    const bool is_proven = run_probes(port, probes, count, deadline_ns);
-    for (struct probe *probe = probes; probe < probes + count; probe++) {
-        port_abandon(port, &probe->op);
-        slice_unref(&probe->after);
-    }
-    return is_proven;
+            return SHARING_NONE;
+    } while (port_wait(inquiry->port, UINT64_MAX));
+    return SHARING_UNKNOWN;
 }
 
 static bool has_selected_host(const struct shards *shards, const struct config *config)
@@ -88,17 +75,20 @@ static bool is_neighbour(const struct shards *shards, const struct shard *shard)
            (known.has_pending && has_selected_host(shards, &known.pending));
 }
 
-bool sharing_is_possible(struct inquiry *inquiry, const struct shards *shards)
+enum sharing sharing_find(struct inquiry *inquiry, const struct shards *shards)
 {
-    const uint64_t deadline_ns = inquiry_deadline_ns(inquiry);
-    for (unsigned next = 0; next < shards->count;) {
+    enum sharing result = SHARING_NONE;
+    for (unsigned next = 0; next < shards->count && result == SHARING_NONE;) {
         struct probe probes[WINDOW_COUNT];
         unsigned count = 0;
         for (; next < shards->count && count < WINDOW_COUNT; next++)
             if (is_neighbour(shards, &shards->at[next]))
                 probes[count++] = (struct probe){.shard = shards->at[next].shard};
-        if (!are_empty(inquiry->port, probes, count, deadline_ns))
-            return true;
+        result = run_probes(inquiry, probes, count);
+        for (unsigned i = 0; i < count; i++) {
+            port_abandon(inquiry->port, &probes[i].op);
+            slice_unref(&probes[i].after);
+        }
     }
-    return false;
+    return result;
 }

@@ -1,13 +1,19 @@
-/* Hosts count the requests of all pools together. This finds out whether the counts of one pool's hosts are its own. */
+/* Hosts count the requests of all pools together. This finds out whether the counts may include other pools. */
 #ifndef RECONFIG_RUN_SHARING_H
 #define RECONFIG_RUN_SHARING_H
 
 #include "client/health/shards.h"
 
+enum sharing {
+    SHARING_NONE,
+    SHARING_FOUND,
+    SHARING_UNKNOWN, /* a shard could not be listed */
+};
+
 /**
- * Whether another pool may have values on the hosts of the selected shards. A shard counts as empty only if a quorum
- * has listed it so within the timeout: any one member may have missed a write.
+ * Look for a value of another pool on the hosts of the selected shards. It asks quorums, because any one member may
+ * have missed a write. Each page of keys gets the whole timeout.
  */
-bool sharing_is_possible(struct inquiry *inquiry, const struct shards *shards);
+enum sharing sharing_find(struct inquiry *inquiry, const struct shards *shards);
 
 #endif

@@ -154,22 +154,27 @@ class AutopilotTest(unittest.TestCase):
         with Cluster(3, "repl:3", sync="none") as cluster:
             must(cluster.reconfig("pool", "create", "wide", "--code", "repl:3", "--shards", 256))
             must(cluster.reconfig("pool", "create", "files", "--code", "repl:3", "--shards", 1, "--objects"))
-
-            def first_reason():
-                pilot = Autopilot(cluster, "--pool", "default")
-                reason = pilot.expect("wait", "load")["reason"]
-                must(pilot.stop())
-                return reason
-
-            self.assertIn("too little load", first_reason())
-            for key in "abc":
-                must(cluster.areg("put", "--pool", "wide", key, "value"))
-                self.assertIn("--shared", first_reason())
-                must(cluster.areg("del", "--pool", "wide", key))
             pilot = Autopilot(cluster, "--pool", "default")
+            for pool, key in ("wide", "a"), ("wide", "b"), ("wide", "c"), ("files", "object"):
+                pilot.expect("wait", "too little load")
+                must(cluster.areg("put", "--pool", pool, key, "value"))
+                pilot.expect("wait", "the load may be that of another pool")
+                must(cluster.areg("del", "--pool", pool, key))
+
+    def test_it_ignores_a_pool_on_other_hosts_and_waits_for_one_that_it_cannot_list(self):
+        with Cluster(6, "repl:3", sync="none") as cluster:
+            create = ["pool", "create", "--code", "repl:3", "--shards", 1, "--on"]
+            must(cluster.reconfig(*create, "s1,s2,s3", "photos"))
+            must(cluster.reconfig(*create, "s3,s5,s6", "near"))
+            must(cluster.reconfig(*create, "s4,s5,s6", "far"))
+            must(cluster.areg("put", "--pool", "far", "key", "value"))
+            pilot = Autopilot(cluster, "--pool", "photos", "--timeout", "2s")
             pilot.expect("wait", "too little load")
-            must(cluster.areg("put", "--pool", "files", "object", "value"))
-            pilot.expect("wait", "--shared")
+            cluster.kill("s5")
+            cluster.kill("s6")
+            self.assertRegex(pilot.expect("wait", "cannot list another pool")["reason"], "status.*--shared$")
+            cluster.start_hosts("s5", "s6")
+            pilot.expect("wait", "too little load")
 
     @slow
     def test_the_cooldown_ends_although_other_changes_keep_cutting_the_history(self):

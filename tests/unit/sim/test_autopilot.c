@@ -1,4 +1,4 @@
-/* The autopilot knows whether the load that it measures may be that of another pool. */
+/* The autopilot detects whether the load that it measures may be that of another pool. */
 #include "calm.h"
 #include "reconfig/run/autopilot.h"
 
@@ -97,7 +97,7 @@ static void a_pool_that_cannot_be_listed_is_not_taken_for_empty(void **state)
     struct calm calm;
     open_cluster(&calm, 1);
     calm.sim->holds = is_listing;
-    assert_int_equal(measure_once(&calm), AUTOPILOT_SHARED);
+    assert_int_equal(measure_once(&calm), AUTOPILOT_UNLISTED);
     calm_release(&calm);
     calm_fini(&calm);
 }
