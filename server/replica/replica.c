@@ -510,6 +510,11 @@ bool replica_has_news_for_worker(const struct replica *replica)
     return replica->worker_has_news;
 }
 
+bool replica_may_confirm_soon(const struct replica *replica, uint32_t slot, struct slice key)
+{
+    return sweep_may_have(&replica->sweep, slot, key);
+}
+
 struct suspects *replica_suspects(struct replica *replica)
 {
     return &replica->suspects;

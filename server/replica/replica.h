@@ -142,6 +142,8 @@ bool replica_damage_note(const struct request *request, const struct reply *repl
 /** What the mender should look at. Lent for the life of the replica. After a commit, wake the mender if there is any.
  */
 struct suspects *replica_suspects(struct replica *replica);
+/** Any thread: whether a confirmation of this register may be waiting to be stored (sweep.h). Only a hint. */
+bool replica_may_confirm_soon(const struct replica *replica, uint32_t slot, struct slice key);
 /** Any thread: whether commits wait for watchers_collect(). */
 bool replica_has_hints(const struct replica *replica);
 

@@ -16,9 +16,15 @@ static struct sweep_item *item_at(const struct sweep_queue *queue, uint32_t posi
     return &queue->items[position % SWEEP_PENDING_MAX];
 }
 
-static uint32_t *head_of(const struct sweep_queue *queue, uint32_t slot, struct slice key)
+struct item_hash {
+    uint32_t bucket;
+    uint32_t mark;
+};
+
+static struct item_hash hash_of(uint32_t slot, struct slice key)
 {
-    return &queue->heads[(checksum_value(key) + slot) % SWEEP_PENDING_MAX];
+    const uint64_t hash = checksum_value(key) + slot;
+    return (struct item_hash){.bucket = hash % SWEEP_PENDING_MAX, .mark = (uint32_t)(hash >> 32) | 1};
 }
 
 bool sweep_init(struct sweep_queue *queue)
@@ -26,7 +32,8 @@ bool sweep_init(struct sweep_queue *queue)
     *queue = (struct sweep_queue){0};
     queue->items = malloc(SWEEP_PENDING_MAX * sizeof *queue->items);
     queue->heads = malloc(SWEEP_PENDING_MAX * sizeof *queue->heads);
-    if (!queue->items || !queue->heads)
+    queue->marks = calloc(SWEEP_PENDING_MAX, sizeof *queue->marks);
+    if (!queue->items || !queue->heads || !queue->marks)
         return false;
     memset(queue->heads, 0xff, SWEEP_PENDING_MAX * sizeof *queue->heads);
     return true;
@@ -38,12 +45,13 @@ void sweep_fini(struct sweep_queue *queue)
         slice_unref(&item_at(queue, queue->first)->key);
     free(queue->items);
     free(queue->heads);
+    free(queue->marks);
     *queue = (struct sweep_queue){0};
 }
 
 static struct sweep_item *find(const struct sweep_queue *queue, uint32_t slot, struct slice key)
 {
-    uint32_t position = *head_of(queue, slot, key);
+    uint32_t position = queue->heads[hash_of(slot, key).bucket];
     while (position != ITEM_NONE) {
         struct sweep_item *item = item_at(queue, position);
         if (item->slot == slot && slice_equal(item->key, key))
@@ -57,10 +65,12 @@ static struct sweep_item *find(const struct sweep_queue *queue, uint32_t slot, s
 static void push(struct sweep_queue *queue, struct sweep_item item)
 {
     CHECK(queue->end - queue->first < SWEEP_PENDING_MAX);
-    uint32_t *head = head_of(queue, item.slot, item.key);
+    const struct item_hash hash = hash_of(item.slot, item.key);
+    uint32_t *head = &queue->heads[hash.bucket];
     item.next = *head;
     *head = queue->end % SWEEP_PENDING_MAX;
     *item_at(queue, queue->end++) = item;
+    atomic_store_explicit(&queue->marks[hash.bucket], hash.mark, memory_order_relaxed);
 }
 
 /* Remove the oldest item; the caller takes its key. */
@@ -68,12 +78,15 @@ static struct sweep_item pop(struct sweep_queue *queue)
 {
     const uint32_t position = queue->first++ % SWEEP_PENDING_MAX;
     const struct sweep_item item = *item_at(queue, position);
-    uint32_t *link = head_of(queue, item.slot, item.key);
+    const uint32_t bucket = hash_of(item.slot, item.key).bucket;
+    uint32_t *link = &queue->heads[bucket];
     while (*link != position) {
         CHECK(*link != ITEM_NONE);
         link = &item_at(queue, *link)->next;
     }
     *link = item.next;
+    if (queue->heads[bucket] == ITEM_NONE)
+        atomic_store_explicit(&queue->marks[bucket], 0, memory_order_relaxed);
     return item;
 }
 
@@ -98,6 +111,12 @@ struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t slot, struc
 {
     const struct sweep_item *waiting = find(queue, slot, key);
     return waiting ? waiting->confirmed : TAG_ZERO;
+}
+
+bool sweep_may_have(const struct sweep_queue *queue, uint32_t slot, struct slice key)
+{
+    const struct item_hash hash = hash_of(slot, key);
+    return atomic_load_explicit(&queue->marks[hash.bucket], memory_order_relaxed) == hash.mark;
 }
 
 const struct sweep_item *sweep_take(struct sweep_queue *queue, uint64_t now_ns)

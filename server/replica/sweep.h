@@ -11,6 +11,7 @@
 #include "core/buffer.h"
 #include "core/tag.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 
 struct sweep_item {
@@ -26,6 +27,7 @@ struct sweep_item {
 struct sweep_queue {
     struct sweep_item *items; /* a ring */
     uint32_t *heads;          /* hash buckets: the newest item; `next` leads to the others */
+    _Atomic uint32_t *marks;  /* for other threads: more bits of the hash of each bucket's newest item; 0: none */
     uint32_t first;           /* the oldest that is not settled */
     uint32_t looked;          /* the oldest that sweep_take() has not given out */
     uint32_t end;
@@ -39,6 +41,8 @@ void sweep_fini(struct sweep_queue *queue);
 bool sweep_add(struct sweep_queue *queue, uint32_t slot, struct slice key, struct tag confirmed, uint64_t due_ns);
 /** The register's queued confirmed tag; zero: none. */
 struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t slot, struct slice key);
+/** Any thread: whether the register seems to be queued. Only the newest item of each hash bucket is seen. */
+bool sweep_may_have(const struct sweep_queue *queue, uint32_t slot, struct slice key);
 
 /** The next item that is due, lent until sweep_settle(); NULL: none. */
 const struct sweep_item *sweep_take(struct sweep_queue *queue, uint64_t now_ns);

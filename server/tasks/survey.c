@@ -142,9 +142,12 @@ static bool is_agreed(const struct post *post, const struct newest_tags *newest)
     return false;
 }
 
-/* Whether a repair may find that a handoff is no longer needed, or that an entry which is not confirmed is complete. */
-static bool may_hand_back(struct survey *survey, const struct post *post, const struct newest_tags *newest,
-                          const struct stored_register *held)
+/*
+ * Whether a repair may find that a handoff is no longer needed, or that an entry which is not confirmed is complete.
+ * A queued confirmation needs no repair. Otherwise each member would ask all others about every recent write or move.
+ */
+static bool may_hand_back(struct survey *survey, const struct post *post, struct slice key,
+                          const struct newest_tags *newest, const struct stored_register *held)
 {
     bool may = false;
     for (unsigned i = 0; i < held->entry_count && !survey->is_filling; i++) {
@@ -155,7 +158,8 @@ static bool may_hand_back(struct survey *survey, const struct post *post, const 
             if (tag_compare(newest->tags[j], stored->entry.tag) >= 0)
                 ahead = voters_union(ahead, newest->senders[j]);
         may |= order >= 0 && voters_common(stored->handoffs, ahead).bits;
-        may |= order > 0 && voters_count(ahead) == post->code.n;
+        may |= order > 0 && voters_count(ahead) == post->code.n &&
+               !replica_may_confirm_soon(post->task->host->replica, post->slot, key);
         survey->awaits_repairs |=
             order == 0 && voters_common(stored->handoffs, voters_minus(survey->heard, ahead)).bits;
         survey->awaits_members |=
@@ -173,7 +177,7 @@ static enum lack_kind compare_tags(struct survey *survey, const struct post *pos
     for (unsigned i = 0; i < newest.count && !survey->is_filling; i++)
         if (!post_covers(post, held, newest.tags[i]))
             return LACK_MISSING;
-    if (code_hands_off(post->code) && may_hand_back(survey, post, &newest, held))
+    if (code_hands_off(post->code) && may_hand_back(survey, post, merged->key, &newest, held))
         return LACK_DOUBT;
     return is_agreed(post, &newest) ? LACK_NOTHING : LACK_DOUBT;
 }

@@ -192,6 +192,59 @@ static void a_change_between_rs_and_ec_sends_no_fragment(void **state)
     calm_fini(&calm);
 }
 
+/* ---------------------------------------------------------------- surveys */
+
+static void count_get_data(uint32_t client_index, const struct request *request, void *count)
+{
+    (void)client_index;
+    *(unsigned *)count += request->kind == MESSAGE_GET_DATA;
+}
+
+static void ignore_reply(uint32_t client_index, const struct reply *reply, void *arg)
+{
+    (void)client_index;
+    (void)reply;
+    (void)arg;
+}
+
+static void ignore_commit(uint32_t host_index, void *arg)
+{
+    (void)host_index;
+    (void)arg;
+}
+
+static unsigned count_reads_of_survey(struct calm *calm)
+{
+    unsigned count = 0;
+    const struct listener listener = {
+        .on_request = count_get_data, .on_reply = ignore_reply, .on_commit = ignore_commit, .arg = &count};
+    calm->sim->listener = &listener;
+    survey(calm, 0);
+    calm->sim->listener = NULL;
+    return count;
+}
+
+static void a_survey_asks_only_about_new_values_whose_confirmation_has_not_arrived(void **state)
+{
+    (void)state;
+    for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
+        struct calm calm;
+        begin(&calm, "ec:3+2", pool);
+        for (uint32_t i = 0; i < KEY_COUNT; i++)
+            assert_int_equal(put(&calm, i), AREG_OK);
+        calm_idle(&calm, 20 * MS);
+        assert_int_equal(count_reads_of_survey(&calm), 0);
+
+        calm_hold(&calm, MESSAGE_CONFIRM, UINT32_MAX);
+        assert_int_equal(put(&calm, 0), AREG_OK);
+        assert_int_equal(calm_do(&calm, 1, CLIENT_PUT, 1, VALUE_BYTES)->error, AREG_OK);
+        calm_idle(&calm, 20 * MS);
+        assert_int_equal(count_reads_of_survey(&calm), 5);
+        assert_int_equal(count_reads_of_survey(&calm), 0);
+        calm_fini(&calm);
+    }
+}
+
 /* ---------------------------------------------------------------- planted bugs */
 
 /* Each schedule returns whether its operations have ended as they should. Hosts 0, 1 and 2 are A, B and C. */
@@ -329,6 +382,7 @@ int main(void)
         cmocka_unit_test(operations_take_no_further_round_while_members_are_known_to_be_down),
         cmocka_unit_test(a_reader_that_keeps_meeting_new_values_takes_one_round),
         cmocka_unit_test(a_change_between_rs_and_ec_sends_no_fragment),
+        cmocka_unit_test(a_survey_asks_only_about_new_values_whose_confirmation_has_not_arrived),
         cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
         cmocka_unit_test(a_listing_that_trusts_a_quorum_is_found),
     };

@@ -132,6 +132,26 @@ static void it_gives_out_what_a_plain_list_would(void **state)
     sweep_fini(&queue);
 }
 
+static void other_threads_do_not_take_a_register_for_another_one_of_its_bucket(void **state)
+{
+    (void)state;
+    struct sweep_queue queue;
+    char text[16];
+    assert_true(sweep_init(&queue));
+    for (unsigned i = 0; i < SWEEP_PENDING_MAX; i++) {
+        assert_false(sweep_may_have(&queue, 1, key_of(i, text)));
+        assert_true(sweep_add(&queue, 1, key_of(i, text), tag_of(1), 1));
+        assert_true(sweep_may_have(&queue, 1, key_of(i, text)));
+        assert_false(sweep_may_have(&queue, 2, key_of(i, text)));
+    }
+    for (unsigned i = 0; i < SWEEP_PENDING_MAX; i++) {
+        assert_non_null(sweep_take(&queue, 1));
+        sweep_settle(&queue, true, 2);
+        assert_false(sweep_may_have(&queue, 1, key_of(i, text)));
+    }
+    sweep_fini(&queue);
+}
+
 static void a_full_one_says_so_and_still_hears_of_what_it_has(void **state)
 {
     (void)state;
@@ -162,6 +182,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_gives_out_what_a_plain_list_would),
+        cmocka_unit_test(other_threads_do_not_take_a_register_for_another_one_of_its_bucket),
         cmocka_unit_test(a_full_one_says_so_and_still_hears_of_what_it_has),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
