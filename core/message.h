@@ -395,7 +395,7 @@ struct hello_reply {
     uint32_t version_min;
     uint32_t version_max;
     struct slice numbers; /* the same as in the request, if that has some; empty from older releases */
-    bool is_outvoted;     /* most of the host's peers have another cluster map; sent only with FENCE_NONE */
+    bool is_outvoted;     /* most of the host's peers have another cluster map; 0.2.0 sends it only with FENCE_NONE */
     bool knows_maps;      /* false from releases before 0.2.0; then the next two do not travel */
     uint64_t map_serial;  /* the largest serial number that the host has stored */
     uint64_t copy_serial; /* of its copy of the map; 0: it has none */

@@ -418,17 +418,27 @@ static void connect_ahead(struct client *client)
         peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
 }
 
+/*
+ * A seed with a wrong cluster file would mislead the client for good, so the other seeds get a second. It is measured
+ * in this client's own HELLOs: replies also come for other handles, and time also passes while the program pauses.
+ */
+static bool pass_over_seed(const struct client *client, struct client_peer *seed, const struct reply *reply)
+{
+    enum { HELLO_COUNT_MAX = UINT64_C(1000000000) / HELLO_RETRY_NS };
+    if (client->cluster || client->seed_count < 2 || !reply->hello.is_outvoted)
+        return false;
+    if (seed->outvoted_count == 0)
+        seed->outvoted_count = 1;
+    return seed->outvoted_count <= HELLO_COUNT_MAX;
+}
+
 static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
     client->peers[peer_index].awaited_since_ns = 0;
     if (reply->status == REPLY_OK)
         peer_note_hello(&client->peers[peer_index], reply);
-    /* A seed with a wrong cluster file would mislead the client for good. Give the others until the next HELLO. */
-    if (reply->status == REPLY_OK && reply->hello.is_outvoted && client->seed_count > 1 &&
-        !client->peers[peer_index].was_passed_over) {
-        client->peers[peer_index].was_passed_over = true;
+    if (reply->status == REPLY_OK && pass_over_seed(client, &client->peers[peer_index], reply))
         return;
-    }
     const bool had_cluster = client->cluster != NULL;
     if (reply->status != REPLY_OK || (!had_cluster && !peer_learn_cluster(client, reply->payload))) {
         client->counters.dropped += !had_cluster;

@@ -243,6 +243,8 @@ bool peer_next_hello(struct client *client, uint64_t now_ns, struct client_send 
         if (!peer->is_up || hello_ns(peer) > now_ns)
             continue;
         peer->hello_ns = now_ns + HELLO_RETRY_NS;
+        if (peer->outvoted_count > 0)
+            peer->outvoted_count++;
         if (peer->awaited_since_ns == 0)
             peer->awaited_since_ns = now_ns;
         send->peer_index = i;

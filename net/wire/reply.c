@@ -304,7 +304,7 @@ static const char *reply_problem(const struct reply *reply)
 
 /*
  * These replies may end with the state of the fence, and a HELLO then with commit numbers, two serial numbers of
- * maps, and `knows_watch`. Older releases skip them.
+ * maps, `knows_watch`, and `is_outvoted`. Older releases skip them.
  */
 static bool may_show_fence(const struct reply *reply)
 {
@@ -312,7 +312,7 @@ static bool may_show_fence(const struct reply *reply)
                                      : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
 }
 
-/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. */
+/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. Other states need the last field. */
 enum { OUTVOTED_NUMBER = 4 };
 
 /* REPLY_HELD travels as BUSY, followed by FENCE_NONE and a flag. */
@@ -337,6 +337,8 @@ static unsigned fence_field_count(const struct reply *reply)
         return 0;
     if (reply->status != REPLY_OK)
         return reply->fence != FENCE_NONE;
+    if (reply->hello.knows_maps && reply->hello.is_outvoted && reply->fence != FENCE_NONE)
+        return 6;
     if (reply->hello.knows_maps)
         return 4 + reply->hello.knows_watch;
     return reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE || reply->hello.is_outvoted;
@@ -361,6 +363,7 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
     reply->hello.map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
     reply->hello.copy_serial = field_get_number(reader, UINT64_MAX, "the copy's serial number is not a number");
     reply->hello.knows_watch = field_has_more(reader) && field_get_bool(reader, "`knows watch` is not a boolean");
+    reply->hello.is_outvoted |= field_has_more(reader) && field_get_bool(reader, "`is outvoted` is not a boolean");
 }
 
 /* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
@@ -555,6 +558,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, reply->hello.copy_serial);
     }
     if (fence_count > 4)
+        field_put_bool(writer, reply->hello.knows_watch);
+    if (fence_count > 5)
         field_put_bool(writer, true);
 }
 

@@ -112,11 +112,30 @@ class Health(unittest.TestCase):
         self.admin(0, "pause")
         self.assertEqual(self.cluster.shard()["change"], "paused")
 
-    def test_a_host_with_another_cluster_file_is_named_with_both_digests(self) -> None:
+    def start_with_another_cluster_file_on_s3(self) -> None:
         self.start(3, "repl:3")
         genesis = (self.cluster.dir / "genesis.conf").read_text()
         (self.cluster.dir / "other.conf").write_text(genesis.replace("delta = 8", "delta = 7"))
         self.start_empty("s3", "other.conf")
+
+    def check_new_clients(self) -> None:
+        """Any seed may answer first. With a history, bench has two handles, which share their connections."""
+        for _ in range(20):
+            harness.must(self.cluster.reconfig_elsewhere(["s3", "s1"], "history"))
+            history = self.cluster.dir / "history.jsonl"
+            self.cluster.bench("--ops", 4, "--mix", "w", "--clients", 4, "--history", history)
+            self.assertEqual({operation["status"] for operation in harness.read_history(history)}, {"ok"})
+
+    def test_a_seed_with_another_cluster_file_misleads_no_client_also_after_its_restart(self) -> None:
+        self.start_with_another_cluster_file_on_s3()
+        self.cluster.seeds = self.cluster.where("s3", "s1")
+        self.check_new_clients()
+        self.hosts["s3"].kill()
+        self.hosts["s3"].start()
+        self.check_new_clients()
+
+    def test_a_host_with_another_cluster_file_is_named_with_both_digests(self) -> None:
+        self.start_with_another_cluster_file_on_s3()
         document = json.loads(self.admin(11, "status", "--json"))
         self.assertEqual([host["other_cluster"] for host in document["hosts"]], [False, False, True])
         status = self.admin(11, "status")
@@ -127,8 +146,6 @@ class Health(unittest.TestCase):
         self.assertNotIn("replace", status)
         self.assertIn("s3 was started from another cluster file", self.admin(9, "plan", "delta", 2))
 
-        for _ in range(20):  # Any of the seeds may answer first.
-            self.cluster.reconfig_elsewhere(["s3", "s1"], "history").check_returncode()
         misled = self.cluster.reconfig_elsewhere(["s3"], "status").stdout.decode()
         self.assertIn("the seed that answered may be the host with the wrong file", misled)
         self.assertNotIn("move its data directory", misled)

@@ -144,6 +144,49 @@ static void a_map_of_nonsense_is_dropped_and_the_next_one_taken(void **state)
     slice_unref(&map);
 }
 
+/* The first seed has a wrong cluster file. Three handles share the connection, so each gets three replies. */
+static void greet_as_outvoted(uint64_t now_ns, struct slice map)
+{
+    static struct reply reply;
+    reply = (struct reply){.kind = MESSAGE_HELLO, .hello.is_outvoted = true, .payload = map};
+    assert_int_equal(take_sends(now_ns), 1);
+    for (unsigned i = 0; i < 3; i++)
+        client_receive(client, now_ns, 0, &reply);
+}
+
+static void an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second(void **state)
+{
+    (void)state;
+    struct slice map = map_of_three();
+    open_client(4);
+    client_peer_up(client, START_NS, 0);
+    for (uint64_t now_ns = START_NS; now_ns < START_NS + 1000 * MS; now_ns = client_wake_ns(client)) {
+        greet_as_outvoted(now_ns, map);
+        assert_null(client_cluster(client));
+    }
+    greet_as_outvoted(START_NS + 1000 * MS, map);
+    assert_non_null(client_cluster(client));
+    close_client();
+    slice_unref(&map);
+}
+
+static void a_pause_of_the_program_does_not_favour_an_outvoted_seed(void **state)
+{
+    (void)state;
+    struct slice map = map_of_three();
+    const uint64_t later_ns = START_NS + 60000 * MS;
+    open_client(4);
+    client_peer_up(client, START_NS, 0);
+    greet_as_outvoted(START_NS, map);
+    greet_as_outvoted(later_ns, map);
+    assert_null(client_cluster(client));
+    client_peer_up(client, later_ns, 1);
+    greet(later_ns, 1, map);
+    assert_non_null(client_cluster(client));
+    close_client();
+    slice_unref(&map);
+}
+
 static void another_version_at_every_seed_is_told_at_once(void **state)
 {
     (void)state;
@@ -542,6 +585,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_never_answer_are_named_at_the_deadline),
         cmocka_unit_test(a_map_of_nonsense_is_dropped_and_the_next_one_taken),
+        cmocka_unit_test(an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second),
+        cmocka_unit_test(a_pause_of_the_program_does_not_favour_an_outvoted_seed),
         cmocka_unit_test(another_version_at_every_seed_is_told_at_once),
         cmocka_unit_test(another_version_at_more_members_than_can_be_spared_is_told),
         cmocka_unit_test(replies_of_another_phase_or_kind_or_of_strangers_are_dropped),

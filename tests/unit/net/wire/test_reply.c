@@ -133,6 +133,23 @@ static void an_outvoted_host_sends_4_as_the_state_of_its_fence(void **state)
     }
 }
 
+static void a_host_shows_that_it_is_outvoted_in_every_state_of_its_fence(void **state)
+{
+    struct message_fixture *fixture = *state;
+    struct payload_seal seal;
+    for (enum fence_state fence = FENCE_NONE; fence <= FENCE_DAMAGED; fence++) {
+        struct reply reply = {.kind = MESSAGE_HELLO,
+                              .fence = fence,
+                              .hello = {.host = {"s1"}, .is_outvoted = true, .knows_maps = true, .knows_watch = true}};
+        struct bytes_writer writer = bytes_writer_on(fixture->room, MESSAGE_ROOM_BYTES);
+        reply_put(&writer, &reply);
+        struct field_reader reader = field_reader_on(slice_borrow(writer.at, writer.used_bytes));
+        reply_get(&reader, &reply, &seal);
+        assert_int_equal(reply.fence, fence);
+        assert_true(reply.hello.is_outvoted && reply.hello.knows_watch);
+    }
+}
+
 static void read_reply(struct field_reader *reader)
 {
     struct reply reply;
@@ -146,7 +163,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     static const char *const good[] = {
         "[1 0 0 0 0 - - \"s1\" 0 0 0 0]",
         "[1 1 2 0 1 #1 262144 \"0123456789012345678901234567890-\" 0xffffffffffffffff 0xffffffff 0xffffffff 9]",
-        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t -7 ~ ! \"new\" [[]] {}]",
+        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t f -7 ~ ! \"new\" [[]] {}]",
         "[1 1 2 0 0 - - \"s1\" 0 0 0 9 2 #40]", /* the state of the fence, and commit numbers */
         "[3 1 2 1 0 - - 3]",
         "[2 1 2 0 0 - - [0 0] t]",
@@ -345,6 +362,7 @@ int main(void)
         cmocka_unit_test(the_layout_is_as_documented),
         cmocka_unit_test(numbers_of_one_body_are_told_apart_by_their_places),
         cmocka_unit_test(an_outvoted_host_sends_4_as_the_state_of_its_fence),
+        cmocka_unit_test(a_host_shows_that_it_is_outvoted_in_every_state_of_its_fence),
         cmocka_unit_test(what_is_right_is_accepted_also_with_unknown_trailing_fields),
         cmocka_unit_test(a_head_that_is_not_right_is_refused),
         cmocka_unit_test(a_body_that_is_not_right_is_refused),
