@@ -419,17 +419,21 @@ static void connect_ahead(struct client *client)
 }
 
 /*
- * A seed with a wrong cluster file would mislead the client for good, so the other seeds get a second. It is measured
- * in this client's own HELLOs: replies also come for other handles, and time also passes while the program pauses.
+ * A seed with a wrong cluster file would mislead the client for good, so wait about one second for the other seeds.
+ * Count this client's own HELLOs: replies also come for other handles, and time also passes while the program pauses.
  */
 static bool pass_over_seed(const struct client *client, struct client_peer *seed, const struct reply *reply)
 {
     enum { HELLO_COUNT_MAX = UINT64_C(1000000000) / HELLO_RETRY_NS };
-    if (client->cluster || client->seed_count < 2 || !reply->hello.is_outvoted)
+    if (client->cluster || reply->payload.bytes == 0)
         return false;
+    if (!reply->hello.is_outvoted) {
+        seed->outvoted_count = 0;
+        return false;
+    }
     if (seed->outvoted_count == 0)
         seed->outvoted_count = 1;
-    return seed->outvoted_count <= HELLO_COUNT_MAX;
+    return client->seed_count > 1 && seed->outvoted_count <= HELLO_COUNT_MAX;
 }
 
 static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)

@@ -448,6 +448,8 @@ struct client_peer_name client_peer_name(const struct client *client, unsigned p
 
 /** The cluster's map, once a seed has answered; NULL before. Lent for the life of the client. */
 const struct cluster *client_cluster(const struct client *client);
+/** The address of a seed that has another cluster file than most hosts, unless the client has a better one; or NULL. */
+const char *client_outvoted_seed(const struct client *client);
 
 /** The steps of an operation RECONFIGURE, in their order. A change that is already pending when it begins goes through
  * the last three steps first. */

@@ -61,7 +61,7 @@ struct client_peer {
     uint32_t ride;             /* the last one for confirmations that has gone to it */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     bool is_greeted;           /* on this connection */
-    unsigned outvoted_count;   /* seeds: HELLOs to it, from the one whose reply first had `is_outvoted` */
+    unsigned outvoted_count;   /* seeds: 1 + the HELLOs sent since it replied with `is_outvoted`; 0: it has not */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
     enum fence_state fence;    /* as its last reply on this connection has shown it */
     enum { WATCHES_UNKNOWN, WATCHES_YES, WATCHES_NO } watches; /* as its HELLO on this connection has shown it */

@@ -329,6 +329,8 @@ static const char *silence_at(const struct client *client, const struct client_p
         return "has no trusted key";
     if (peer_is_of_other_cluster(client, peer))
         return "has another cluster file";
+    if (!client->cluster && peer->outvoted_count > 0)
+        return "has another cluster file than most hosts";
     if (peer->fence == FENCE_WAITING)
         return "is starting, and waits for other members";
     if (peer->fence != FENCE_NONE)

@@ -231,6 +231,16 @@ enum areg_error client_inherit(struct client *client, const struct client *model
     return AREG_OK;
 }
 
+const char *client_outvoted_seed(const struct client *client)
+{
+    for (const struct client_peer *seed = client->peers; seed < client->peers + client->seed_count; seed++) {
+        const bool has_better = client->cluster && !config_id_equal(seed->name.cluster, client->cluster->digest);
+        if (seed->outvoted_count > 0 && !has_better)
+            return seed->address;
+    }
+    return NULL;
+}
+
 static uint64_t hello_ns(const struct client_peer *peer)
 {
     return u64_max(peer->hello_ns, peer->hello_ns_min);

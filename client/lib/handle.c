@@ -456,10 +456,17 @@ enum areg_error handle_why_no_cluster(struct areg_client *client, char detail[HA
     hub_lock(client);
     const enum areg_error limit = handle_limit(client);
     const enum denial denial = client_seeds_verdict(client->engine);
+    const char *outvoted = client_outvoted_seed(client->engine);
     hub_unlock(client);
     if (denial || limit) {
         snprintf(detail, HANDLE_DETAIL_BYTES, "%s", denial ? denial_sentence(denial) : handle_limit_sentence(limit));
         return denial ? AREG_EACCES : limit;
+    }
+    if (outvoted) {
+        snprintf(detail, HANDLE_DETAIL_BYTES,
+                 "%s has another cluster file than most hosts, and no other seed has answered: use other seeds",
+                 outvoted);
+        return AREG_EUNAVAIL;
     }
     size_t used_bytes = (size_t)snprintf(detail, HANDLE_DETAIL_BYTES, "no answer from");
     for (unsigned i = 0; i < client_seed_count(client->engine) && used_bytes < HANDLE_DETAIL_BYTES; i++)

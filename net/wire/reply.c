@@ -312,7 +312,7 @@ static bool may_show_fence(const struct reply *reply)
                                      : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
 }
 
-/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. Other states need the last field. */
+/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. With other states, it is a field. */
 enum { OUTVOTED_NUMBER = 4 };
 
 /* REPLY_HELD travels as BUSY, followed by FENCE_NONE and a flag. */

@@ -317,7 +317,7 @@ static enum areg_error ask_for_cluster(struct host *host, char why[HOST_WHY_BYTE
     if (error != AREG_OK)
         return error;
     const struct cluster *known = await_cluster(client);
-    if (known) {
+    if (known && !client_outvoted_seed(client->engine)) { /* The data directory would keep a wrong file for good. */
         *host->cluster = *known;
     } else {
         error = handle_no_cluster(client);

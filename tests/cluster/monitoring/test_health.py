@@ -126,13 +126,21 @@ class Health(unittest.TestCase):
             self.cluster.bench("--ops", 4, "--mix", "w", "--clients", 4, "--history", history)
             self.assertEqual({operation["status"] for operation in harness.read_history(history)}, {"ok"})
 
-    def test_a_seed_with_another_cluster_file_misleads_no_client_also_after_its_restart(self) -> None:
+    def test_a_seed_with_another_cluster_file_misleads_neither_clients_nor_new_hosts(self) -> None:
         self.start_with_another_cluster_file_on_s3()
         self.cluster.seeds = self.cluster.where("s3", "s1")
         self.check_new_clients()
         self.hosts["s3"].kill()
         self.hosts["s3"].start()
+        harness.wait_until(lambda: len(self.logged("s3", "another cluster")) == 4, 20, "s3 hears both others again")
         self.check_new_clients()
+
+        wrong = self.cluster.addresses["s3"]
+        flags = ["--data", str(self.cluster.dir / "s4"), "--listen", f"tcp://127.0.0.1:{harness.free_port()}"]
+        if not self.cluster.is_secure:
+            refused = harness.run([self.cluster.program("aregd"), "--join", wrong, "--id", "s4", *flags])
+            self.assertNotEqual(refused.returncode, 0)
+            self.assertIn(f"{wrong} has another cluster file than most hosts", refused.stderr.decode())
 
     def test_a_host_with_another_cluster_file_is_named_with_both_digests(self) -> None:
         self.start_with_another_cluster_file_on_s3()

@@ -177,7 +177,11 @@ static void a_pause_of_the_program_does_not_favour_an_outvoted_seed(void **state
     const uint64_t later_ns = START_NS + 60000 * MS;
     open_client(4);
     client_peer_up(client, START_NS, 0);
+    submit(START_NS, "k", later_ns);
     greet_as_outvoted(START_NS, map);
+    client_tick(client, later_ns);
+    assert_true(client_next_done(client, &done));
+    assert_non_null(strstr(done.detail, "10.0.0.1:1: has another cluster file than most hosts"));
     greet_as_outvoted(later_ns, map);
     assert_null(client_cluster(client));
     client_peer_up(client, later_ns, 1);

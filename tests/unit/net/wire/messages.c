@@ -386,6 +386,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->hello.map_serial = reply->hello.knows_maps ? random_number(source, UINT64_MAX) : 0;
         reply->hello.copy_serial = reply->hello.map_serial / 2;
         reply->hello.knows_watch = reply->hello.map_serial % 2;
+        reply->hello.is_outvoted = reply->hello.map_serial % 3 == 1;
         reply->payload = random_payload(source, CLUSTER_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_GET_TAG:
@@ -653,6 +654,7 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
     assert_int_equal(actual->version_max, expected->version_max);
     assert_int_equal(actual->knows_maps, expected->knows_maps);
     assert_int_equal(actual->knows_watch, expected->knows_watch);
+    assert_int_equal(actual->is_outvoted, expected->is_outvoted);
     assert_true(actual->map_serial == expected->map_serial && actual->copy_serial == expected->copy_serial);
 }
 
