@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import importlib.util
+import logging
 import os
 import pathlib
 import statistics
@@ -180,6 +181,7 @@ def write_table(path: pathlib.Path, rows: list[Any]) -> None:
 def draw_figures(directory: pathlib.Path) -> int:
     if not importlib.util.find_spec("matplotlib"):
         return fail(0, "there are no figures without matplotlib: apt-get install python3-matplotlib")
+    logging.getLogger("matplotlib").setLevel(logging.ERROR)
     from .drawing import draw
 
     warnings.simplefilter("ignore")  # those of matplotlib do not help users

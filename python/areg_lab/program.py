@@ -38,6 +38,7 @@ def fail(code: int, why: str) -> int:
 
 def find_matplotlib() -> int:
     """Return 0 if matplotlib is available. Otherwise re-execute with the system's Python, or report the error."""
+    logging.getLogger("matplotlib").setLevel(logging.ERROR)  # It already logs during its import.
     if importlib.util.find_spec("matplotlib"):
         return 0
     if sys.executable != SYSTEM_PYTHON and os.path.exists(SYSTEM_PYTHON):
@@ -104,7 +105,6 @@ def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
     from .page import make_page
 
     warnings.simplefilter("ignore")  # matplotlib's warnings do not help users
-    logging.getLogger("matplotlib").setLevel(logging.ERROR)
     wanted = [] if sys.stdin.isatty() else json.loads(sys.stdin.buffer.read().decode("utf-8", "replace") or "[]")
     runs, plots = [], []
     for index, directory in enumerate(directories):

@@ -259,6 +259,12 @@ class Plots(WithRuns):
                 self.assertIn(b"apt-get install python3-matplotlib", result.stderr)
             self.assertEqual(lab("compare", self.dir / "plain", self.dir / "plain", "-q").returncode, 0)
 
+    def test_what_matplotlib_logs_at_its_start_is_not_printed(self):
+        """It complains about this folder, and about a font cache that takes long to build."""
+        with unittest.mock.patch.dict(os.environ, MPLCONFIGDIR="/dev/null/none"):
+            result = harness.must(lab("report", self.dir / "plain", "-q", "-o", self.dir / "quiet.html"))
+        self.assertEqual(result.stderr, b"")
+
     def test_an_experiment_needs_no_matplotlib_and_names_what_draws_later(self):
         run, file = self.dir / "later", pathlib.Path(__file__).parent / "experiments/simulated.cfg"
         with without_matplotlib(self.dir / "bare"):
