@@ -267,12 +267,18 @@ static void unlock(struct hub *hub)
     pthread_mutex_unlock(&hub->lock);
 }
 
+/* If not, the event loops must watch the sockets. */
+static bool is_driven(const struct hub *hub)
+{
+    return hub->driver || hub->has_successor;
+}
+
 void hub_unlock(struct areg_client *client)
 {
     struct hub *hub = client->seat.hub;
     const int cancel_state = client->seat.cancel_state;
     /* An event loop may sleep in place of a driver. The calls of its own handle end with hub_rest(). */
-    if (hub->watcher_count > 0 && client->seat.watched_fd < 0 && !hub->driver && !hub->is_inherited)
+    if (hub->watcher_count > 0 && client->seat.watched_fd < 0 && !is_driven(hub) && !hub->is_inherited)
         arm(hub);
     unlock(hub);
     value_release();
@@ -427,11 +433,26 @@ static void set_timer(struct hub *hub, uint64_t wake_ns)
     dealers_set_timer(hub->dealers, wake_ns);
 }
 
-/* No thread sleeps on the sockets: make their descriptor readable when there is something to do. */
+/* Only the driver clears the events that wake it. An event loop that saw them would spin until the driver runs. */
+static void set_muted(struct hub_seat *seat, bool is_muted)
+{
+    if (seat->watched_fd < 0 || is_muted == seat->is_muted)
+        return;
+    struct epoll_event event = {.events = is_muted ? 0 : EPOLLIN};
+    epoll_ctl(seat->watched_fd, EPOLL_CTL_MOD, dealers_fd(seat->hub->dealers), &event); /* fails only after a fork */
+    seat->is_muted = is_muted;
+    seat->hub->has_muted |= is_muted;
+}
+
+/* No thread sleeps on the sockets: make the event loops' descriptors readable when there is something to do. */
 static void arm(struct hub *hub)
 {
     set_timer(hub, hub->wake_ns);
     dealers_arm(hub->dealers, has_work(hub) || hub->wake_ns <= clock_now_ns());
+    for (unsigned i = 0; i < hub->number_end && hub->has_muted; i++)
+        if (hub->clients[i])
+            set_muted(&hub->clients[i]->seat, false);
+    hub->has_muted = false;
 }
 
 static void resign(struct hub *hub);
@@ -569,6 +590,7 @@ static void resign(struct hub *hub)
     if (hub->client_count > 1 && hub->relief_ns == 0)
         hub_flush(hub);
     /* The thread that is woken becomes the next driver, unless another one begins to wait before it is awake. */
+    hub->has_successor = hub->waiting != NULL;
     if (hub->waiting)
         rouse(hub, hub->waiting);
     else if (hub->watcher_count > 0)
@@ -714,8 +736,12 @@ void hub_rest(struct areg_client *client, bool has_more_to_do)
     struct hub *hub = seat->hub;
     if (hub->is_inherited)
         return;
+    if (is_driven(hub)) {
+        set_muted(seat, true);
+        set_event(seat, false); /* so that work that is left wakes an edge-triggered loop, too */
+    } else if (hub->watcher_count > 0) {
+        arm(hub);
+    }
     if (seat->watched_fd >= 0)
         set_event(seat, has_more_to_do || seat->is_alarmed || client_has_done(client->engine));
-    if (!hub->driver && hub->watcher_count > 0)
-        arm(hub);
 }

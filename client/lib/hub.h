@@ -46,6 +46,7 @@ struct hub_seat {
     int event_fd;   /* readable: areg_run() has something to do, though no socket says so; -1: areg_fd() is not used */
     int watched_fd; /* what areg_fd() gives out: readable with event_fd, or with any socket; -1: none yet */
     bool is_event_set;
+    bool is_muted;                    /* watched_fd ignores the sockets, because a driver watches them */
     int cancel_state;                 /* its thread's pthread cancel state before it took the lock */
     atomic_bool is_interrupted;       /* end its current wait, or else its next one */
     uint64_t peer_births;             /* client_peer_births() when all peers last had their lines */

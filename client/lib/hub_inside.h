@@ -45,6 +45,8 @@ struct hub {
 
     struct areg_client *driver; /* its thread does the work for all; NULL: no thread waits at present */
     bool is_asleep;             /* the driver is sleeping on the sockets */
+    bool has_successor;         /* the last driver has woken a thread, which will drive or resign in turn */
+    bool has_muted;             /* some seat may be muted */
     uint64_t relief_ns;         /* until then, a thread that finds no driver leaves the work to the next one */
     uint64_t sleep_until_ns;
     uint64_t timer_ns; /* when the timer of `dealers` will go off */

@@ -27,6 +27,7 @@ enum { PATIENCE_MS = 30000 };
 
 static sem_t parked;
 static sem_t released;
+static atomic_bool exits_at_release;
 static _Thread_local bool parks_at_sleep; /* until then, the thread sees no events */
 static _Thread_local bool parks_at_leaving;
 static _Thread_local unsigned sleep_count;
@@ -36,6 +37,8 @@ static void park(void)
 {
     sem_post(&parked);
     sem_wait(&released);
+    if (atomic_exchange(&exits_at_release, false))
+        pthread_exit(NULL); /* unwinds like pthread_cancel(), which the sanitizers cannot follow */
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
@@ -93,6 +96,18 @@ static pthread_t start_parked(void *(*run)(void *), struct areg_client *client)
     pthread_t thread;
     assert_int_equal(pthread_create(&thread, NULL, run, client), 0);
     sem_wait(&parked);
+    return thread;
+}
+
+static pthread_t start_follower(struct areg_client *client)
+{
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, run_follower, client), 0);
+    for (bool is_waiting = false; !is_waiting; sched_yield()) {
+        pthread_mutex_lock(&client->seat.hub->lock);
+        is_waiting = client->seat.is_waiting;
+        pthread_mutex_unlock(&client->seat.hub->lock);
+    }
     return thread;
 }
 
@@ -169,6 +184,28 @@ static void await_cluster(struct areg_client *client)
     assert_non_null(port_await_cluster(&client->port, clock_now_ns() + UINT64_C(1000000) * PATIENCE_MS));
 }
 
+/* One handle is the parked driver. The other belongs to an event loop, which has nothing to do. */
+static pthread_t start_beside_event_loop(struct pair *pair)
+{
+    open_both(pair, local_hosts_seeds(pair->hosts));
+    await_cluster(pair->one);
+    await_cluster(pair->other);
+    assert_true(areg_fd(pair->other) >= 0);
+    const pthread_t driver = start_parked(run_driver, pair->one);
+    areg_run(pair->other, AREG_NO_WAIT);
+    return driver;
+}
+
+/* Whether an event of the sockets wakes that loop. */
+static bool watches_sockets(const struct pair *pair)
+{
+    pthread_mutex_lock(&pair->hub->lock);
+    dealers_poke(pair->hub->dealers);
+    const bool is_woken = is_readable(pair->other->seat.watched_fd, 0);
+    pthread_mutex_unlock(&pair->hub->lock);
+    return is_woken;
+}
+
 /* ---------------------------------------------------------------- tests */
 
 static void a_connection_that_another_handle_completes_wakes_the_driver(void **state)
@@ -235,6 +272,81 @@ static void requests_that_a_turn_leaves_behind_wake_the_event_loop(void **state)
     assert_true(is_readable(fd, 0));
 }
 
+static void an_event_loop_does_not_spin_on_the_events_of_the_driver(void **state)
+{
+    struct pair *pair = *state;
+    const pthread_t driver = start_beside_event_loop(pair);
+    areg_interrupt(pair->one);
+    areg_run(pair->other, AREG_NO_WAIT);
+    const bool is_driver_woken = sleep_would_end(pair, 0);
+    const bool spins = is_readable(areg_fd(pair->other), 0);
+    end_driver(driver, pair->one);
+    assert_true(is_driver_woken);
+    assert_false(spins);
+    assert_true(watches_sockets(pair));
+}
+
+static void an_event_loop_takes_over_from_a_cancelled_driver(void **state)
+{
+    struct pair *pair = *state;
+    const pthread_t driver = start_beside_event_loop(pair);
+    atomic_store(&exits_at_release, true);
+    sem_post(&released);
+    assert_int_equal(pthread_join(driver, NULL), 0);
+    assert_true(watches_sockets(pair));
+}
+
+static void an_event_loop_takes_over_only_from_the_last_of_two_drivers(void **state)
+{
+    struct pair *pair = *state;
+    const pthread_t driver = start_beside_event_loop(pair);
+    struct areg_client *third;
+    assert_int_equal(areg_open(&third, local_hosts_seeds(pair->hosts), NULL), AREG_OK);
+    const pthread_t follower = start_follower(third);
+    end_driver(driver, pair->one);
+    const bool is_early = watches_sockets(pair);
+    areg_interrupt(third);
+    assert_int_equal(pthread_join(follower, NULL), 0);
+    const bool has_taken_over = watches_sockets(pair);
+    areg_close(third);
+    assert_false(is_early);
+    assert_true(has_taken_over);
+}
+
+static void the_driver_wakes_an_event_loop_for_its_outcome(void **state)
+{
+    struct pair *pair = *state;
+    const pthread_t driver = start_beside_event_loop(pair);
+    sem_post(&released);
+    const struct areg_request put = {.op = AREG_PUT, .key = "k", .key_bytes = 1, .done = AREG_KEEP};
+    assert_int_equal(areg_submit(pair->other, &put, 1, NULL), AREG_OK);
+    size_t done_count = 0;
+    while (done_count == 0 && is_readable(areg_fd(pair->other), PATIENCE_MS / 2))
+        done_count = areg_run(pair->other, AREG_NO_WAIT);
+    areg_interrupt(pair->one);
+    assert_int_equal(pthread_join(driver, NULL), 0);
+    assert_int_equal(done_count, 1);
+}
+
+static void work_that_is_left_beside_a_driver_wakes_an_edge_triggered_loop(void **state)
+{
+    struct pair *pair = *state;
+    const pthread_t driver = start_beside_event_loop(pair);
+    const int loop_fd = epoll_create1(EPOLL_CLOEXEC);
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    assert_int_equal(epoll_ctl(loop_fd, EPOLL_CTL_ADD, areg_fd(pair->other), &event), 0);
+    int edge_count = 0;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        hub_lock(pair->other);
+        hub_rest(pair->other, true);
+        hub_unlock(pair->other);
+        edge_count += epoll_wait(loop_fd, &event, 1, 0);
+    }
+    close(loop_fd);
+    end_driver(driver, pair->one);
+    assert_int_equal(edge_count, 2);
+}
+
 static void an_interrupt_that_another_handle_takes_is_passed_on_before_the_next_sleep(void **state)
 {
     struct pair *pair = *state;
@@ -293,13 +405,7 @@ static void a_child_closes_a_handle_on_which_a_thread_of_the_parent_waits(void *
     struct pair *pair = *state;
     open_both(pair, pair->refusing);
     const pthread_t driver = start_parked(run_driver, pair->one);
-    pthread_t follower;
-    assert_int_equal(pthread_create(&follower, NULL, run_follower, pair->other), 0);
-    for (bool is_waiting = false; !is_waiting; sched_yield()) {
-        pthread_mutex_lock(&pair->hub->lock);
-        is_waiting = pair->other->seat.is_waiting;
-        pthread_mutex_unlock(&pair->hub->lock);
-    }
+    const pthread_t follower = start_follower(pair->other);
     const pid_t child = fork();
     if (child == 0) {
         alarm(PATIENCE_MS / 1000 / 3);
@@ -326,6 +432,11 @@ int main(void)
         WITH_PAIR(a_retry_that_another_handle_plans_wakes_the_driver),
         WITH_PAIR(a_new_handle_does_not_inherit_the_pause_between_attempts),
         WITH_PAIR(requests_that_a_turn_leaves_behind_wake_the_event_loop),
+        WITH_PAIR(an_event_loop_does_not_spin_on_the_events_of_the_driver),
+        WITH_PAIR(an_event_loop_takes_over_from_a_cancelled_driver),
+        WITH_PAIR(an_event_loop_takes_over_only_from_the_last_of_two_drivers),
+        WITH_PAIR(the_driver_wakes_an_event_loop_for_its_outcome),
+        WITH_PAIR(work_that_is_left_beside_a_driver_wakes_an_edge_triggered_loop),
         WITH_PAIR(an_interrupt_that_another_handle_takes_is_passed_on_before_the_next_sleep),
         WITH_PAIR(of_two_handles_that_close_at_once_one_waits_for_unsent_values),
         WITH_PAIR(a_late_reply_to_a_closed_handle_answers_no_request_of_the_next),
