@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import functools
 import math
+import threading
 import time
 import weakref
 from collections.abc import Callable
@@ -76,6 +77,8 @@ class Holding:
     def __init__(self, client: Any, key: str | bytes, lease: float, timeout: float | None, auto_renew: bool) -> None:
         self._client, self._key, self._lease, self._timeout, self._auto_renew = client, key, lease, timeout, auto_renew
         self._run = client._run
+        # Held while on_end() sets `lost`. Reentrant, since an exception may leave an event loop's thread holding it.
+        self._reporting = threading.RLock()
 
     @functools.cached_property
     def lost(self) -> Any:  # Python 3.9 cannot make an asyncio.Event before its loop runs.
@@ -98,6 +101,10 @@ class Holding:
     def _hold(self, state: c.CCall) -> None:
         self._note_lease(state)
         self._keeping = None  # First, since the thread that renewed the former lease may call its on_end() only now.
+        # Wait for that thread if it is about to set `lost`. After a timeout, the new lease has expired too.
+        # The mutex is replaced first and never released, so that an exception here cannot block a later lease.
+        former_reporting, self._reporting = self._reporting, threading.RLock()
+        former_reporting.acquire(timeout=c.lib.areg_call_lease_left_ms(state) / 1000)
         self._token, self._is_held, self._is_unsure = state.token, True, False
         if self.lost.is_set():
             self.lost.clear()
@@ -105,10 +112,14 @@ class Holding:
             return
         call = self._keeping = self._call(self._KEEP, None, nothing, token=state.token)
         holder = weakref.ref(self)  # A lease that the application has forgotten must end.
+        reporting = self._reporting
 
         def on_end() -> None:
+            if not reporting.acquire(blocking=False):  # The next lease has begun.
+                return
             if (lease := holder()) and lease._is_held and lease._keeping is call:
                 lease.lost.set()
+            reporting.release()
 
         self._keeper = self._client._keep(call, self._end, on_end)
 

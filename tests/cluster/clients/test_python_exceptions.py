@@ -653,6 +653,31 @@ class Blocking(unittest.TestCase):
             if not switch.place:
                 break
 
+    def test_a_slow_report_of_a_loss_does_not_mark_the_next_hold_as_lost(self) -> None:
+        keep = self.enterContext(mock.patch.object(self.client, "_keep", wraps=self.client._keep))
+        lock = self.client.lock(next(KEYS), lease=SECONDS, auto_renew=True)
+        self.wait(lock.acquire())
+        *_, on_end = keep.call_args.args
+        is_stalled, is_held_again, set_lost = threading.Event(), threading.Event(), lock.lost.set
+
+        def set_lost_late() -> None:
+            is_stalled.set()
+            is_held_again.wait(0.5)  # This times out if acquire() waits for the report.
+            set_lost()
+
+        with mock.patch.object(lock.lost, "set", set_lost_late):
+            report = self.thread.submit(on_end)
+            self.assertTrue(is_stalled.wait(SECONDS))
+        self.wait(lock.release())
+        self.wait(lock.acquire())
+        is_held_again.set()
+        report.result(SECONDS)
+        self.assertFalse(lock.lost.is_set())
+
+        *_, on_end = keep.call_args.args
+        self.thread.submit(on_end).result(SECONDS)
+        self.assertTrue(lock.lost.is_set(), "the loss of the next hold is reported")
+
 
 class Async(Blocking):
     is_async = True
