@@ -8,7 +8,7 @@ set_target_properties(areg-links PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_B
 
 # What puts and gets of the store cost, fresh and after churn (docs/internals/store.md).
 add_executable(store_churn store_churn.c)
-target_link_libraries(store_churn PRIVATE areg_server_store PkgConfig::LMDB)
+target_link_libraries(store_churn PRIVATE areg_core_cli areg_server_store PkgConfig::LMDB)
 
 # What areg-reconfig advise says, against simulations of every code (docs/operate/change.md).
 add_executable(advise_truth advise_truth.c ${PROJECT_SOURCE_DIR}/tests/unit/reconfig/plan/advised.c)

@@ -1,9 +1,10 @@
 /*
  * What a put and a get cost, in a fresh store and in one that has seen a great many small writes and deletions, beside
- * a bare LMDB that puts the same bytes as one value into a fresh file. The three take turns, so that a noisy machine is
- * noisy for all of them; the ratios are what counts.
+ * a bare LMDB that puts the same bytes as one value, also fresh and churned. The four take turns, so that a noisy
+ * machine is noisy for all of them; the ratios are what counts.
  */
 #include "codec/checksum.h"
+#include "core/cli/file.h"
 #include "core/random.h"
 #include "server/store/store.h"
 
@@ -24,13 +25,17 @@ enum {
     REGISTER_COUNT = 16,
 };
 
-enum subject { PLAIN_FRESH, STORE_FRESH, STORE_CHURNED, SUBJECT_COUNT };
-static const char *const SUBJECT_NAMES[] = {"bare LMDB", "store, fresh", "store, churned"};
+enum subject { PLAIN_FRESH, PLAIN_CHURNED, STORE_FRESH, STORE_CHURNED, SUBJECT_COUNT };
+static const char *const SUBJECT_NAMES[] = {"LMDB, fresh", "LMDB, churned", "store, fresh", "store, churned"};
+
+struct plain {
+    MDB_env *env;
+    MDB_dbi table;
+};
 
 struct bench {
     char path[SUBJECT_COUNT][300];
-    MDB_env *plain;
-    MDB_dbi table;
+    struct plain plains[SUBJECT_COUNT];
     struct store *stores[SUBJECT_COUNT];
     struct random_source random;
     uint64_t write_count;
@@ -63,14 +68,15 @@ static double microseconds(clockid_t clock)
 
 /* ---------------------------------------------------------------- subjects */
 
-static void plain_open(struct bench *bench)
+static void plain_open(struct bench *bench, enum subject subject, unsigned flags)
 {
+    struct plain *const plain = &bench->plains[subject];
     MDB_txn *txn;
-    expect(mdb_env_create(&bench->plain), "mdb_env_create");
-    expect(mdb_env_set_mapsize(bench->plain, (size_t)16 << 30), "mdb_env_set_mapsize");
-    expect(mdb_env_open(bench->plain, bench->path[PLAIN_FRESH], 0, 0600), "mdb_env_open");
-    expect(mdb_txn_begin(bench->plain, NULL, 0, &txn), "mdb_txn_begin");
-    expect(mdb_dbi_open(txn, NULL, 0, &bench->table), "mdb_dbi_open");
+    expect(mdb_env_create(&plain->env), "mdb_env_create");
+    expect(mdb_env_set_mapsize(plain->env, (size_t)16 << 30), "mdb_env_set_mapsize");
+    expect(mdb_env_open(plain->env, bench->path[subject], flags, 0600), "mdb_env_open");
+    expect(mdb_txn_begin(plain->env, NULL, 0, &txn), "mdb_txn_begin");
+    expect(mdb_dbi_open(txn, NULL, 0, &plain->table), "mdb_dbi_open");
     expect(mdb_txn_commit(txn), "mdb_txn_commit");
 }
 
@@ -82,25 +88,25 @@ static void store_open(struct bench *bench, enum subject subject, bool sync)
         stop(why);
 }
 
-static void plain_put(struct bench *bench, const char *key, size_t fragment_bytes)
+static void plain_put(struct bench *bench, const struct plain *plain, const char *key, size_t fragment_bytes)
 {
     MDB_txn *txn;
     char copy[32];
     MDB_val at = {.mv_size = (size_t)snprintf(copy, sizeof copy, "%s", key), .mv_data = copy};
     MDB_val value = {.mv_size = fragment_bytes, .mv_data = bench->fragment};
-    expect(mdb_txn_begin(bench->plain, NULL, 0, &txn), "mdb_txn_begin");
-    expect(mdb_put(txn, bench->table, &at, &value, 0), "mdb_put");
+    expect(mdb_txn_begin(plain->env, NULL, 0, &txn), "mdb_txn_begin");
+    expect(mdb_put(txn, plain->table, &at, &value, 0), "mdb_put");
     expect(mdb_txn_commit(txn), "mdb_txn_commit");
 }
 
-static void plain_get(struct bench *bench, const char *key)
+static void plain_get(const struct plain *plain, const char *key)
 {
     MDB_txn *txn;
     MDB_val value;
     char copy[32];
     MDB_val at = {.mv_size = (size_t)snprintf(copy, sizeof copy, "%s", key), .mv_data = copy};
-    expect(mdb_txn_begin(bench->plain, NULL, MDB_RDONLY, &txn), "mdb_txn_begin");
-    expect(mdb_get(txn, bench->table, &at, &value), "mdb_get");
+    expect(mdb_txn_begin(plain->env, NULL, MDB_RDONLY, &txn), "mdb_txn_begin");
+    expect(mdb_get(txn, plain->table, &at, &value), "mdb_get");
     struct slice fragment = slice_copy(slice_borrow(value.mv_data, value.mv_size));
     slice_unref(&fragment);
     mdb_txn_abort(txn);
@@ -155,17 +161,26 @@ static void churn_small(struct bench *bench, uint64_t write_count)
 {
     const uint64_t insert_count = write_count * 6 / 10;
     struct store *const store = bench->stores[STORE_CHURNED];
+    const struct plain *const plain = &bench->plains[PLAIN_CHURNED];
     for (uint64_t i = 0; i < write_count; i += CHURN_BATCH) {
         struct store_txn *txn;
+        MDB_txn *plain_txn;
+        expect(mdb_txn_begin(plain->env, NULL, 0, &plain_txn), "mdb_txn_begin");
         expect(store_begin(store, STORE_WRITE, &txn), "store_begin");
         for (uint64_t j = i; j < i + CHURN_BATCH; j++) {
             char key[32];
             snprintf(key, sizeof key, "small %012" PRIu64, j % insert_count * 2654435761u % 1000000007u);
-            if (j < insert_count)
-                register_overwrite(bench, txn, key, 100 + random_below(&bench->random, 1900), 0);
-            else if (random_below(&bench->random, 8) > 0)
+            MDB_val at = {.mv_size = strlen(key), .mv_data = key};
+            if (j < insert_count) {
+                MDB_val value = {.mv_size = 100 + random_below(&bench->random, 1900), .mv_data = bench->fragment};
+                register_overwrite(bench, txn, key, value.mv_size, 0);
+                expect(mdb_put(plain_txn, plain->table, &at, &value, 0), "mdb_put");
+            } else if (random_below(&bench->random, 8) > 0) {
                 expect(store_register_delete(txn, 1, slice_borrow(key, strlen(key))), "store_register_delete");
+                expect(mdb_del(plain_txn, plain->table, &at, NULL), "mdb_del");
+            }
         }
+        expect(mdb_txn_commit(plain_txn), "mdb_txn_commit");
         expect(store_commit(txn), "store_commit");
     }
 }
@@ -187,7 +202,9 @@ static void churn(struct bench *bench, uint64_t write_count)
     struct store_stats stats;
     const double begin_us = microseconds(CLOCK_MONOTONIC);
     store_open(bench, STORE_CHURNED, false);
+    plain_open(bench, PLAIN_CHURNED, MDB_NOSYNC);
     churn_small(bench, write_count);
+    mdb_env_close(bench->plains[PLAIN_CHURNED].env);
     churn_large(bench, write_count / 100);
     expect(store_begin(bench->stores[STORE_CHURNED], STORE_READ, &txn), "store_begin");
     expect(store_stats_get(txn, &stats), "store_stats_get");
@@ -212,10 +229,11 @@ static int compare_doubles(const void *a, const void *b)
 static void one_operation(struct bench *bench, enum subject subject, bool is_put, const char *key,
                           size_t fragment_bytes, uint32_t checksum)
 {
-    if (subject == PLAIN_FRESH && is_put)
-        plain_put(bench, key, fragment_bytes);
-    else if (subject == PLAIN_FRESH)
-        plain_get(bench, key);
+    const struct plain *const plain = &bench->plains[subject];
+    if (plain->env && is_put)
+        plain_put(bench, plain, key, fragment_bytes);
+    else if (plain->env)
+        plain_get(plain, key);
     else if (is_put)
         register_put(bench, bench->stores[subject], key, fragment_bytes, checksum);
     else
@@ -265,18 +283,10 @@ static void directories_make(struct bench *bench, const char *under)
 
 static void directories_remove(const struct bench *bench)
 {
-    static const char *const names[] = {"data.mdb", "lock.mdb", "lock", "fragments"};
-    char path[400];
-    for (int subject = 0; subject < SUBJECT_COUNT; subject++) {
-        for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-            snprintf(path, sizeof path, "%s/%s", bench->path[subject], names[i]);
-            unlink(path);
-        }
-        rmdir(bench->path[subject]);
-    }
+    char path[sizeof bench->path[0]];
     snprintf(path, sizeof path, "%s", bench->path[0]);
     *strrchr(path, '/') = 0;
-    rmdir(path);
+    file_remove_tree(path);
 }
 
 int main(int argument_count, char **arguments)
@@ -298,7 +308,8 @@ int main(int argument_count, char **arguments)
         bench.fragment[i] = (uint8_t)random_next(&bench.random);
     directories_make(&bench, under);
     churn(&bench, is_quick ? 20000 : 1000000);
-    plain_open(&bench);
+    plain_open(&bench, PLAIN_FRESH, 0);
+    plain_open(&bench, PLAIN_CHURNED, 0);
     store_open(&bench, STORE_FRESH, true);
     store_open(&bench, STORE_CHURNED, true);
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
@@ -309,7 +320,8 @@ int main(int argument_count, char **arguments)
         measure(&bench, false, sizes[i], round_count, true);
     store_close(bench.stores[STORE_FRESH]);
     store_close(bench.stores[STORE_CHURNED]);
-    mdb_env_close(bench.plain);
+    mdb_env_close(bench.plains[PLAIN_FRESH].env);
+    mdb_env_close(bench.plains[PLAIN_CHURNED].env);
     directories_remove(&bench);
     free(bench.fragment);
     return 0;
