@@ -260,7 +260,7 @@ static void measure(struct bench *bench, bool is_put, size_t fragment_bytes, uns
         double *const wall_us = figures[subject].wall_us;
         qsort(wall_us, round_count, sizeof *wall_us, compare_doubles);
         const double cpu_us = figures[subject].cpu_us / round_count;
-        printf("%-3s %8zu B  %-14s  p50 %8.1f us  p99 %8.1f us  CPU %8.1f us, %.2f x bare, %.2f x fresh\n",
+        printf("%-3s %8zu B  %-14s  p50 %8.1f us  p99 %8.1f us  CPU %8.1f us, %.2f x fresh LMDB, %.2f x fresh store\n",
                is_put ? "put" : "get", fragment_bytes, SUBJECT_NAMES[subject], wall_us[round_count / 2],
                wall_us[round_count * 99 / 100], cpu_us, figures[subject].cpu_us / figures[PLAIN_FRESH].cpu_us,
                figures[subject].cpu_us / figures[STORE_FRESH].cpu_us);
