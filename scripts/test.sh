@@ -97,6 +97,9 @@ if ((${#names[@]})); then
     selection=(-C all -R "$(IFS='|' && echo "${names[*]}")")
     unnamed=$(list_tests dev "${selection[@]}" -L '^(long|soak)$' | grep -vxFf <(printf '%s\n' "${names[@]}"))
     [[ -z $unnamed ]] || selection+=(-E "$(any_of <<<"$unnamed")")
+    if [[ -n $(list_tests dev "${selection[@]}" -LE '^quick$') ]]; then
+        scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
+    fi
     for preset in $(other_builds dev "${selection[@]}"); do
         scripts/build.sh "$preset" || exit 1
     done
