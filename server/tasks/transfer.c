@@ -13,6 +13,7 @@
 #include "core/key.h"
 #include "core/rescue.h"
 #include "server/tasks/config_poll.h"
+#include "server/tasks/move_limit.h"
 #include "server/tasks/places.h"
 
 #include <inttypes.h>
@@ -35,12 +36,6 @@ static const struct backoff lost_backoff = {.first_ns = TASK_RETRY_NS, .max_ns =
 enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUGH = KEY_PAGE_BYTES_MAX / 2 };
 /* Progress is also reported within a page, so that admins can tell a slow transfer from one that stands still. */
 #define NOTE_NS UINT64_C(500000000)
-/*
- * Too many concurrent moves only queue up, and delay clients. So their number is reduced when a move takes this much
- * longer than twice the fastest one.
- */
-#define QUEUED_NS UINT64_C(50000000)
-enum { MOVING_COUNT_FIRST = 4 };
 /* A host that has fallen below its rate limit may catch up by this much time. */
 #define PACE_SLACK_NS UINT64_C(100000000)
 /*
@@ -133,16 +128,15 @@ struct transfers {
     unsigned job_count;
     struct job *jobs[JOB_COUNT_MAX];
     struct running running[RUNNING_COUNT_MAX];
-    unsigned moving_count;     /* of all jobs */
-    unsigned still_count;      /* jobs that stand still */
-    unsigned turn;             /* the job that is served first; jobs take turns */
-    uint64_t usual_bytes;      /* moving average of the bytes per move */
-    uint64_t least_ns;         /* duration of the fastest move */
-    unsigned moving_count_max; /* the adaptive limit of concurrent moves */
-    unsigned batch_count;      /* moves of small values that this step has begun */
-    uint64_t batch_ns;         /* when the last batch began */
-    uint64_t rested_ns;        /* the next one may begin */
-    uint64_t pace_ns;          /* the rate limit, which the jobs share, allows the next move at this time */
+    unsigned moving_count; /* of all jobs */
+    unsigned still_count;  /* jobs that stand still */
+    unsigned turn;         /* the job that is served first; jobs take turns */
+    uint64_t usual_bytes;  /* moving average of the bytes per move */
+    struct move_limit limit;
+    unsigned batch_count; /* moves of small values that this step has begun */
+    uint64_t batch_ns;    /* when the last batch began */
+    uint64_t rested_ns;   /* the next one may begin */
+    uint64_t pace_ns;     /* the rate limit, which the jobs share, allows the next move at this time */
 };
 
 static void drop_page(struct job *job)
@@ -206,7 +200,7 @@ static enum areg_error add_job(struct transfers *all, const struct config_entry 
     if (all->job_count == 0)
         all->pace_ns = 0;
     all->jobs[all->job_count++] = job;
-    all->least_ns = UINT64_MAX; /* the new job's registers may have another size */
+    move_limit_note_transfer(&all->limit, places_for(all->map, target->shard).pool_first);
     return AREG_OK;
 }
 
@@ -284,7 +278,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     map_unref(all->map);
     all->map = map_ref(input->configs->map);
     if (!task->is_loaded)
-        all->moving_count_max = MOVING_COUNT_FIRST;
+        all->limit = move_limit_begin();
     for (unsigned i = 0; i < all->job_count; i++) {
         error = store_transfer_get(txn, all->jobs[i]->target.slot, &stored);
         if (error != AREG_OK)
@@ -376,10 +370,10 @@ static bool may_go_on(struct transfers *all, const struct job *job, uint64_t now
 static uint64_t window_of(const struct transfers *all, const struct job *job)
 {
     if (!job->key.has_content)
-        return u64_min(all->moving_count_max, u64_max(1, TRANSFER_INFLIGHT_BYTES_MAX / (all->usual_bytes + 1)));
+        return u64_min(all->limit.count, u64_max(1, TRANSFER_INFLIGHT_BYTES_MAX / (all->usual_bytes + 1)));
     /* Every member is a worker. Together they leave half of a writer's queue to clients. */
     const uint64_t share = QUEUE_MESSAGE_COUNT_MAX / 2 / job->member_count;
-    return u64_min(share, (uint64_t)all->moving_count_max * TRANSFER_BATCH_MAX / TRANSFER_INFLIGHT_MAX);
+    return u64_min(share, (uint64_t)all->limit.count * TRANSFER_BATCH_MAX / TRANSFER_INFLIGHT_MAX);
 }
 
 /* Whether the job's next move need not wait for the rest after a batch. Otherwise, wake the task when that ends. */
@@ -663,18 +657,6 @@ static void take_page(struct transfers *all, struct job *job, uint64_t now_ns, c
                                       .has_more = done->has_more};
 }
 
-/* Adapt the number of registers moved at a time to how long one has taken, and how large it was. */
-static void adapt_limits(struct transfers *all, uint64_t took_ns, uint64_t bytes)
-{
-    all->least_ns = u64_min(all->least_ns, took_ns);
-    const bool is_queued = took_ns > 2 * all->least_ns + QUEUED_NS;
-    if (is_queued && all->moving_count_max > 1)
-        all->moving_count_max--;
-    else if (!is_queued && all->moving_count_max < TRANSFER_INFLIGHT_MAX)
-        all->moving_count_max++;
-    all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes + 1) / 8 : bytes + 1;
-}
-
 static uint64_t rest_ns_of(const struct job *job, uint64_t batch_ns)
 {
     const unsigned own_count = (unsigned)__builtin_popcount(job->progress.parts_given);
@@ -731,7 +713,9 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     all->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, all->pace_ns);
     if (done->error == AREG_OK) {
         job->register_count++;
-        adapt_limits(all, now_ns - done->begin_ns, done->value_bytes);
+        move_limit_note_move(&all->limit, done->begin_ns, now_ns);
+        const uint64_t bytes = done->value_bytes + 1;
+        all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes) / 8 : bytes;
     }
     if (done->error == AREG_OK || (done->error == AREG_ECORRUPT && set_aside(&job->lost, running->key, done)))
         job->is_moved[running->key_index / 64] |= UINT64_C(1) << running->key_index % 64;
@@ -780,7 +764,7 @@ static void check(const struct task *task)
         still_count += job->is_still;
     }
     CHECK(moving_count == all->moving_count && still_count == all->still_count);
-    CHECK(all->moving_count_max >= 1 && all->moving_count_max <= TRANSFER_INFLIGHT_MAX);
+    CHECK(all->limit.count >= 1 && all->limit.count <= TRANSFER_INFLIGHT_MAX);
 }
 
 const struct task_type transfer_task = {

@@ -4,6 +4,7 @@
  */
 #include "working_host.h"
 
+#include "server/tasks/move_limit.h"
 #include "tests/unit/fixture/world.h"
 #include "tests/unit/seed.h"
 
@@ -128,20 +129,31 @@ static void no_registers_at_all_are_moved_at_once(void **state)
     close_worker();
 }
 
-/* The peak number of concurrent moves, if each of them adds `each_ns` to the latency of all. */
+struct latency {
+    uint64_t least_ns;
+    uint64_t each_ns; /* that each concurrent move adds */
+};
+
+/* Move these parts as a job of their own. Returns the peak number of concurrent moves. */
+static unsigned most_in_job(uint32_t parts, struct latency latency)
+{
+    give(parts, false, 0);
+    unsigned most = 0;
+    for (unsigned i = 0; i < 100000 && (stored_progress().parts_moved & parts) == 0; i++) {
+        const unsigned busy = 256 - client_room(world.client);
+        most = busy > most ? busy : most;
+        world.now_ns += busy > 0 ? latency.least_ns + busy * latency.each_ns : 0;
+        turn();
+    }
+    return most;
+}
+
 static unsigned most_at_once(size_t value_bytes, uint64_t each_ns)
 {
     enum { COUNT = 600 };
     open_worker("repl:3", "repl:3");
     hold(COUNT, value_bytes);
-    give(UINT32_MAX, false, 0);
-    unsigned most = 0;
-    for (unsigned i = 0; i < 100000 && stored_progress().parts_moved == 0; i++) {
-        const unsigned busy = 256 - client_room(world.client);
-        most = busy > most ? busy : most;
-        world.now_ns += busy * each_ns;
-        turn();
-    }
+    const unsigned most = most_in_job(UINT32_MAX, (struct latency){.each_ns = each_ns});
     assert_moved(UINT32_MAX, COUNT, value_bytes);
     close_worker();
     return most;
@@ -157,6 +169,45 @@ static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **sta
     assert_in_range(most_at_once(LARGE, 1000 * MS), 2, 16);
     assert_int_equal(most_at_once(10, 0), TRANSFER_BATCH_MAX);
     assert_in_range(most_at_once(10, 1000 * MS), 2, TRANSFER_BATCH_MAX / 2);
+}
+
+/* Like the shards of a pool, each of which is a job. */
+static void many_short_jobs_make_moves_wait_no_more_than_one_long_job(void **state)
+{
+    (void)state;
+    enum { COUNT = 1500, LARGE = LISTED_VALUE_BYTES_MAX + 1 };
+    open_worker("repl:3", "repl:3");
+    hold(COUNT, LARGE);
+    for (unsigned part = 0; part < TRANSFER_PART_COUNT; part++)
+        assert_in_range(most_in_job(UINT32_C(1) << part, (struct latency){.each_ns = 20 * MS}), 2, 16);
+    assert_moved(UINT32_MAX, COUNT, LARGE);
+    close_worker();
+}
+
+static void a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_near_hosts(void **state)
+{
+    (void)state;
+    enum { COUNT = 600, LARGE = LISTED_VALUE_BYTES_MAX + 1 };
+    open_worker("repl:3", "repl:3");
+    hold(COUNT, LARGE);
+    most_in_job(1, (struct latency){.least_ns = MS});
+    run_for(MOVE_PAUSE_NS + MS);
+    const struct latency distant = {.least_ns = 45 * MS, .each_ns = MS};
+    assert_int_equal(most_in_job(~UINT32_C(1), distant), TRANSFER_INFLIGHT_MAX);
+    assert_moved(UINT32_MAX, COUNT, LARGE);
+    close_worker();
+}
+
+static void a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts(void **state)
+{
+    (void)state;
+    struct move_limit limit = move_limit_begin();
+    move_limit_note_transfer(&limit, 0);
+    move_limit_note_move(&limit, 0, MS);
+    move_limit_note_transfer(&limit, POOL_SHARD_SPAN);
+    for (uint64_t i = 1; i <= TRANSFER_INFLIGHT_MAX; i++)
+        move_limit_note_move(&limit, i * MS, (i + 200) * MS);
+    assert_int_equal(limit.count, TRANSFER_INFLIGHT_MAX);
 }
 
 /* How long a worker with these parts takes, if each batch takes 10 ms. */
@@ -362,6 +413,9 @@ int main(void)
         cmocka_unit_test(what_is_given_later_is_moved_in_a_pass_of_its_own),
         cmocka_unit_test(no_registers_at_all_are_moved_at_once),
         cmocka_unit_test(many_are_on_their_way_at_once_unless_that_makes_them_wait),
+        cmocka_unit_test(many_short_jobs_make_moves_wait_no_more_than_one_long_job),
+        cmocka_unit_test(a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_near_hosts),
+        cmocka_unit_test(a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts),
         cmocka_unit_test(one_of_several_workers_rests_between_its_batches),
         cmocka_unit_test(paused_it_does_nothing_until_it_is_resumed),
         cmocka_unit_test(it_keeps_the_pace),
