@@ -100,6 +100,9 @@ if ((${#names[@]})); then
     if [[ -n $(list_tests dev "${selection[@]}" -LE '^quick$') ]]; then
         scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
     fi
+    if [[ -n $(list_tests dev "${selection[@]}" -L '^(long|soak)$') ]]; then
+        scripts/setup.sh --full || echo "test: long tests that need missing packages will fail"
+    fi
     for preset in $(other_builds dev "${selection[@]}"); do
         scripts/build.sh "$preset" || exit 1
     done
