@@ -8,6 +8,17 @@ spec:
   ports:
     - {name: s3, port: 7680}
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: areg-s3
+spec:
+  maxUnavailable: 1
+  # Gateways are not ready without their pool, which must not block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app.kubernetes.io/name: areg, app.kubernetes.io/component: gateway}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -44,6 +55,9 @@ spec:
           ports:
             - {name: s3, containerPort: 7680}
             - {name: metrics, containerPort: 9600}
+          # Nodes route new connections to a stopping pod for a few seconds.
+          lifecycle:
+            preStop: {exec: {command: [sleep, "5"]}}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 5

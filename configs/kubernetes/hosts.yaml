@@ -72,8 +72,10 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 2
             failureThreshold: 300
+          # Name servers may give a pod's former address for 30 s. Until then, a drain must not evict the next host.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
+            initialDelaySeconds: 40
             periodSeconds: 5
           # A restart does not help a slow disk, so only a stall of two minutes counts.
           livenessProbe:

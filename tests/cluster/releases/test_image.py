@@ -283,6 +283,7 @@ class Kubernetes(ImageTest):
                         "kubectl delete -k configs/kubernetes --wait=false; kubectl apply -k configs/kubernetes"))
         hosts, gateways, admins = map(self.get, ("statefulset/areg", "deploy/areg-s3", "deploy/areg-admin"))
         for selector, owner in ((self.get("pdb/areg")["spec"]["selector"]["matchLabels"], hosts),
+                                (self.get("pdb/areg-s3")["spec"]["selector"]["matchLabels"], gateways),
                                 (self.get("service/areg")["spec"]["selector"], hosts),
                                 (self.get("service/areg-s3")["spec"]["selector"], gateways)):
             self.assertEqual(selector, owner["spec"]["template"]["metadata"]["labels"])
@@ -303,6 +304,9 @@ class Kubernetes(ImageTest):
             self.copy_more(variables, "gateway")
             self.start_pod(name, hosts)
             self.await_probes(name, hosts)
+        (box,) = gateways["spec"]["template"]["spec"]["containers"]
+        must(self.running["gateway"].execute(*box["lifecycle"]["preStop"]["exec"]["command"]))
+        self.stop("gateway")
 
 
 if __name__ == "__main__":
