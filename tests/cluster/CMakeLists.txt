@@ -265,9 +265,10 @@ cluster_test(transactions suite ALONE NO_SANITIZER)
 file(GLOB unlisted CONFIGURE_DEPENDS */test_*.py)
 get_property(listed DIRECTORY PROPERTY listed_scripts)
 list(REMOVE_ITEM unlisted ${listed})
-if(unlisted)
-    message(FATAL_ERROR "these tests have no tier; add them to ${CMAKE_CURRENT_LIST_FILE}: ${unlisted}")
-endif()
+foreach(script ${unlisted})
+    string(REGEX REPLACE ".*/test_(.*)[.]py$" "\\1" file ${script})
+    cluster_test(${file} suite NO_SANITIZER)
+endforeach()
 
 # The longest ones begin first, when nothing else has to wait for them.
 set_tests_properties(cluster.torture cluster.upgrade PROPERTIES COST 60)
