@@ -31,7 +31,7 @@ extern "C" {
 #endif
 
 #define AREG_VERSION_MAJOR 0
-#define AREG_VERSION_MINOR 3
+#define AREG_VERSION_MINOR 4
 #define AREG_VERSION_PATCH 0
 
 #if defined(__GNUC__)

@@ -5,4 +5,4 @@ namespace: areg
 resources: [hosts.yaml, gateway.yaml, admin.yaml]
 images:
   # Name the registry to which you have pushed the image.
-  - {name: localhost/areg, newName: registry.example/areg, newTag: 0.3.0}
+  - {name: localhost/areg, newName: registry.example/areg, newTag: 0.4.0}
