@@ -14,7 +14,8 @@
  *   agent.c         the client engine that runs a host's worker
  *   heartbeats.c    a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
  *   workload.c      client operations and their outcomes
- *   nemesis.c       injection and repair of faults
+ *   nemesis.c       injection and repair of faults (rot.c damages fragments)
+ *   fragments.c     the fragments that a disk really has
  *   invariants.c    invariants of registers and operations
  *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
@@ -42,6 +43,7 @@
  *   admin.c         the admin who recovers from them
  *   commands.c      the real commands that this admin runs, and the check of their results
  *   losses.c        what such faults may cost
+ *   tolerance.c     runs that check the tolerance which `status` reports; audit.c compares it with the disks
  *   untracked.c     the registers of calls and backups, as a disaster finds them on the disks
  *
  * In study/:
@@ -404,6 +406,7 @@ void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
 void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** Answer a STATUS or a SCRUB as aregd does. Returns false for other requests. */
 bool reports_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request);
+void reports_ask_task(struct sim *sim, uint32_t host_index, enum task_id task);
 /** Remove the jobs of the next commit from the host's queue. */
 struct host_job *batches_take(struct sim *sim, uint32_t host_index);
 /** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
@@ -692,6 +695,7 @@ struct sim {
     struct nemesis nemesis;
     struct disaster disaster;
     struct losses losses;
+    struct audit *audit; /* NULL: none is running */
     struct cluster cluster;
     struct moved moved; /* the setting of all processes */
     struct shard_table sequences;
@@ -746,6 +750,11 @@ struct sim {
 static inline bool sim_has_map(const struct sim *sim)
 {
     return sim->options.map == SIM_MAP_ON;
+}
+
+static inline struct slice sim_key_name(const struct sim *sim, uint32_t key_index)
+{
+    return slice_borrow(sim->keys[key_index].text, sim->keys[key_index].text_bytes);
 }
 
 /** Create the world. Options that are not set are chosen from the seed. */

@@ -2,7 +2,6 @@
  * Fault injection: the network conditions of a run, and faults that occur at random times. Permanent damage stays
  * within the code's tolerance, so that liveness can be checked. Safety must hold under all faults.
  */
-#include "server/store/record.h"
 #include "sim/inside.h"
 
 static const char *const names[FAULT_COUNT] = {
@@ -96,7 +95,8 @@ static void draw_links(struct sim *sim)
     const bool is_steady = !weather->reorders && weather->loss_permyriad + weather->corrupt_permyriad < 300;
     sim->piece_bytes = PIECE_BYTES_MAX;
     sim->room_bytes = 16 * (uint64_t)AREG_VALUE_BYTES_MAX;
-    if (has_faults && !sim->options.has_disaster && !sim_has_map(sim) && random_below(&sim->random, 4) == 0)
+    if (has_faults && !sim->options.has_disaster && !sim->options.has_tolerance && !sim_has_map(sim) &&
+        random_below(&sim->random, 4) == 0)
         sim->old_permyriad = (unsigned)draw_between(sim, 1000, 9000);
     if (!has_faults || !is_steady || random_below(&sim->random, 2))
         return;
@@ -556,73 +556,10 @@ static void strike_full(struct sim *sim)
     repair_after(sim, FAULT_FULL, whom, 0, draw_duration(sim, FAULT_FULL));
 }
 
-/* Whether the register has an entry in this configuration whose fragment is at `place`, outside its record. */
-static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, uint64_t place)
+bool nemesis_may_rot(const struct sim *sim, uint32_t number, uint32_t host_index)
 {
-    static struct stored_register found;
-    if (place == PLACE_INLINE || !host_record(sim, host_index, number, key, &found))
-        return false;
-    for (uint32_t i = 0; i < found.entry_count; i++)
-        if (found.entries[i].place == place)
-            return true;
-    return false;
-}
-
-/* A shared fragment rots in all configurations that name it, so each of them must tolerate that. */
-static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key,
-                const struct stored_entry *entry)
-{
-    const struct sequence *sequence = sim->configs[number]->sequence;
-    const struct sim_host *host = &sim->hosts[host_index];
-    for (unsigned is_tolerated = 0; is_tolerated <= 1; is_tolerated++) {
-        if (is_tolerated && store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot, key,
-                                             entry->entry.tag, random_next(&sim->random)) != AREG_OK)
-            return false;
-        for (uint32_t i = sequence->base; i < sequence->count; i++) {
-            const uint32_t other = sequence->numbers[i];
-            struct sim_config *config = sim->configs[other];
-            if (other != number && !names_place(sim, host_index, other, key, entry->place))
-                continue;
-            if (is_tolerated)
-                voters_add(&config->rotted, (unsigned)sequence_member(config, host_index));
-            else if (!has_rotted(config, host_index) &&
-                     code_spare_count(config->config.code, members_sound(sim, other)) <= 0)
-                return false;
-        }
-    }
-    return true;
-}
-
-/* Corrupt a stored fragment, on at most as many members as the code tolerates. Returns false if a commit is running. */
-static bool strike_rot(struct sim *sim)
-{
-    static struct stored_register found;
-    const struct nemesis *nemesis = &sim->nemesis;
-    if (nemesis->rot_max == 0)
-        return true;
-    const struct object_register *of_object = ledger_draw_register(sim);
-    const struct sequence *sequence = of_object ? sequence_find_shard(sim, of_object->shard)
-                                      : sim->sequences.count > 1
-                                          ? sim->keys[random_below(&sim->random, sim->key_count)].sequence
-                                          : sim->sequence;
-    if (sequence->count == 0)
-        return true;
-    const uint64_t index = sequence->count == 1 ? 0 : draw_between(sim, sequence->base, sequence->count - 1);
-    const uint32_t number = sequence->numbers[index];
-    const struct sim_config *config = sim->configs[number];
-    const uint64_t place = nemesis->victim + random_below(&sim->random, nemesis->rot_max);
-    const uint32_t whom = config->hosts[place % config->config.member_count];
-    const struct sim_key *drawn =
-        of_object ? NULL : &sim->keys[sequence->keys[random_below(&sim->random, sequence->key_count)]];
-    const struct slice key = of_object ? of_object->key : slice_borrow(drawn->text, drawn->text_bytes);
-    struct sim_host *host = &sim->hosts[whom];
-    if (host->txn)
-        return false;
-    if (host->is_lost || !host_record(sim, whom, number, key, &found) || found.entry_count == 0)
-        return true;
-    if (rot(sim, whom, number, key, &found.entries[random_below(&sim->random, found.entry_count)]))
-        count(sim, FAULT_ROT, whom);
-    return true;
+    const struct sim_config *config = config_of(sim, number);
+    return has_rotted(config, host_index) || code_spare_count(config->config.code, members_sound(sim, number)) > 0;
 }
 
 /* ---------------------------------------------------------------- dispatch */
@@ -662,7 +599,7 @@ void nemesis_strike(struct sim *sim, enum fault fault)
         strike_full(sim);
         break;
     case FAULT_ROT:
-        if (!strike_rot(sim)) {
+        if (!rot_strike(sim)) {
             /* The store cannot be corrupted during a write transaction, so retry shortly. */
             sim_push(sim, sim->now_ns + draw_between(sim, 1 * US, 100 * US),
                      (struct event){.kind = EVENT_FAULT, .a = fault});
@@ -761,7 +698,7 @@ void nemesis_heal(struct sim *sim)
     /* Events delayed by pauses and slow links happen soon, too. */
     sim_hasten(sim, sim->now_ns + sim->weather.delay_max_ns);
     unsigned spared_count = (unsigned)draw_between(sim, 0, tolerance(sim));
-    if (sim->options.has_disaster || !nemesis_has_begun(sim))
+    if (sim->options.has_disaster || sim->options.has_tolerance || !nemesis_has_begun(sim))
         spared_count = 0;
     struct host_set spared = {0};
     const bool discards = !nemesis->keeps_retired && !sim_has_map(sim) && random_below(&sim->random, 2);

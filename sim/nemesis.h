@@ -32,6 +32,11 @@ bool nemesis_has_begun(const struct sim *sim);
 bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
 /** A host's tasks send this request. Now and then a rebalancer is paused until another one has taken over. */
 void nemesis_meet_task(struct sim *sim, uint32_t host_index, const struct request *request);
+/** Whether the configuration's code tolerates rot on this member, beside the other permanent faults. */
+bool nemesis_may_rot(const struct sim *sim, uint32_t number, uint32_t host_index);
 bool fault_is_on(const struct sim *sim, enum fault fault);
+
+/** rot.c: damage a stored fragment. Returns false if a commit is running. */
+bool rot_strike(struct sim *sim);
 
 #endif

@@ -1,6 +1,7 @@
 /* A simulated host's answers to STATUS and SCRUB. The status is made by aregd's own code. */
 #include "server/daemon/status.h"
 #include "server/replica/recognition.h"
+#include "sim/disaster/audit.h"
 #include "sim/inside.h"
 
 static struct slice print_status(struct sim *sim, uint32_t host_index)
@@ -43,11 +44,12 @@ static struct slice print_status(struct sim *sim, uint32_t host_index)
     sample.texts.used_bytes = 0;
     status_derive(&sample, &source);
     store_abort(source.txn);
+    audit_note_report(sim, host_index);
     return status_print(metrics);
 }
 
 /* As in aregd, the task runs after the network thread. */
-static void ask_task(struct sim *sim, uint32_t host_index, enum task_id task)
+void reports_ask_task(struct sim *sim, uint32_t host_index, enum task_id task)
 {
     const uint32_t agent = agent_of_host(sim, host_index);
     tasks_ask(sim->hosts[host_index].tasks, task);
@@ -62,7 +64,7 @@ bool reports_intercept(struct sim *sim, const struct sim_caller *from, const str
     if (request->kind == MESSAGE_STATUS)
         reply.payload = print_status(sim, from->host_index);
     else
-        ask_task(sim, from->host_index, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
+        reports_ask_task(sim, from->host_index, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
     connection_answer(sim, from, &reply);
     slice_unref(&reply.payload);
     return true;

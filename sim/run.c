@@ -6,6 +6,7 @@
 #include "sim/inside.h"
 
 #include "sim/disaster/admin.h"
+#include "sim/disaster/tolerance.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
 #include "sim/subjects/backups.h"
@@ -307,6 +308,17 @@ void sim_check_history(struct sim *sim)
 
 /* ---------------------------------------------------------------- a run */
 
+/* Returns false if the run ends here. */
+static bool run_first_phase(struct sim *sim)
+{
+    if (sim->options.has_tolerance)
+        return tolerance_run_under_faults(sim);
+    instants_run_under_faults(sim);
+    run_under_faults(sim);
+    expiry_linger(sim);
+    return !sim->options.has_disaster || (!sim->is_broken && recover(sim));
+}
+
 static void run_without_faults(struct sim *sim)
 {
     sim->is_submitting = false;
@@ -346,17 +358,16 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
         backups_run(options, report);
         return;
     }
-    const struct sim_options shaped = options->has_instants ? instants_shape(*options) : *options;
+    const struct sim_options shaped = options->has_instants    ? instants_shape(*options)
+                                      : options->has_tolerance ? tolerance_shape(*options)
+                                                               : *options;
     struct sim *sim = sim_create(&shaped, report);
     struct sim_sessions *sessions = sessions_create(sim);
     objects_begin(sim);
     sim->is_submitting = true;
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
         process_drain(sim, i);
-    instants_run_under_faults(sim);
-    run_under_faults(sim);
-    expiry_linger(sim);
-    if (!options->has_disaster || (!sim->is_broken && recover(sim)))
+    if (run_first_phase(sim))
         run_without_faults(sim);
     if (options->has_map_disaster)
         map_disaster_run(sim);

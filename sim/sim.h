@@ -133,6 +133,7 @@ struct sim_options {
     bool has_map_disaster; /* the same for a run with a map, at its end */
     bool has_instants;     /* consistent exports: beside transactions (sim/subjects/instants.h), or as the backups */
     bool has_backups;      /* exports and imports in place of all other operations (sim/subjects/backups.h) */
+    bool has_tolerance;    /* the tolerance that `status` reports is checked (sim/disaster/tolerance.h) */
     enum sim_map_use map;
     enum sim_objects objects;
     enum sim_shards shards;
@@ -273,6 +274,14 @@ struct sim_disasters {
     uint64_t hosts_fenced;       /* that returned after a forced rescue */
 };
 
+/** Counts of runs that check the reported tolerance. */
+struct sim_audit_counts {
+    uint64_t statuses;
+    uint64_t values; /* each checked against all losses that a status has allowed */
+    uint64_t hosts_destroyed;
+    uint64_t values_read; /* after that */
+};
+
 /** Counts of runs with a map. */
 struct sim_map_counts {
     uint64_t runs;
@@ -326,6 +335,7 @@ struct sim_report {
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;
+    struct sim_audit_counts audits;
     struct sim_map_counts maps;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
@@ -354,6 +364,7 @@ struct plant_info {
     bool needs_sessions;        /* it shows only to a session */
     bool needs_backups;         /* it shows only in an export or an import */
     bool needs_instants;        /* it shows only in a consistent export */
+    bool needs_tolerance;       /* it shows only in the tolerance that `status` reports */
     bool has_own_test;          /* the tests of its feature find it */
     enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };

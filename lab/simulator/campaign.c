@@ -232,6 +232,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_counters(&result->sum.decided, &report->decided, sizeof report->decided);
     add_counters(&result->sum.roles, &report->roles, sizeof report->roles);
     add_counters(&result->sum.copies, &report->copies, sizeof report->copies);
+    add_counters(&result->sum.audits, &report->audits, sizeof report->audits);
     add_counters(&result->sum.maps, &report->maps, sizeof report->maps);
     add_counters(&result->sum.sessions, &report->sessions, sizeof report->sessions);
     add_counters(&result->sum.backups, &report->backups, sizeof report->backups);

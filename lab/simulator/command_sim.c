@@ -49,6 +49,7 @@ struct sim_flags {
     bool has_objects;
     bool has_backups;
     bool has_instants;
+    bool has_tolerance;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -154,6 +155,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->has_disaster = flags->has_disaster;
     options->has_backups = flags->has_backups;
     options->has_instants = flags->has_instants;
+    options->has_tolerance = flags->has_tolerance;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
@@ -193,6 +195,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fputs(" --backups", to);
     if (flags->has_instants)
         fputs(" --instants", to);
+    if (flags->has_tolerance)
+        fputs(" --tolerance", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
@@ -348,7 +352,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
-    campaign.sim.has_sessions = campaign.sim.has_backups = campaign.sim.has_instants = false;
+    campaign.sim.has_sessions = campaign.sim.has_backups = campaign.sim.has_instants = campaign.sim.has_tolerance =
+        false;
     campaign.sim.objects = SIM_OBJECTS_OFF;
     campaign.sim.map = flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
@@ -510,7 +515,32 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
            flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
-           flags->has_objects || flags->has_backups || flags->has_instants;
+           flags->has_objects || flags->has_backups || flags->has_instants || flags->has_tolerance;
+}
+
+static void add_needs_of(const struct plant_info *plant, struct sim_options *options)
+{
+    if (plant->needs_roles)
+        options->roles = SIM_ROLES_ON;
+    if (plant->needs_restores)
+        options->restores = SIM_RESTORES_ON;
+    if (plant->needs_calls)
+        options->calls = SIM_CALLS_ON;
+    options->has_sessions |= plant->needs_sessions;
+    if (plant->needs_watchers)
+        options->watchers = SIM_CALLS_ON;
+    if (plant->needs_ttls || plant->needs_transactions)
+        options->is_transactional = options->has_ttls = true;
+    if (plant->needs_transactions)
+        options->transactions = SIM_CALLS_ON;
+    if (plant->objects && !options->objects)
+        options->objects = plant->objects;
+    if (plant->needs_map)
+        options->map = SIM_MAP_ON;
+    options->has_disaster |= plant->needs_disaster;
+    options->has_backups |= plant->needs_backups;
+    options->has_instants |= plant->needs_instants;
+    options->has_tolerance |= plant->needs_tolerance;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -525,26 +555,10 @@ static int settle_and_run(struct sim_flags *flags)
         return EXIT_CODE_USAGE;
     if (plant != PLANT_NONE && !flags->is_decided)
         options.pool = pool_for(plant);
-    if (plant_info(plant)->needs_roles)
-        options.roles = SIM_ROLES_ON;
-    if (plant_info(plant)->needs_restores)
-        options.restores = SIM_RESTORES_ON;
-    if (plant_info(plant)->needs_calls)
-        options.calls = SIM_CALLS_ON;
-    options.has_sessions |= plant_info(plant)->needs_sessions;
-    if (plant_info(plant)->needs_watchers)
-        options.watchers = SIM_CALLS_ON;
-    if (plant_info(plant)->needs_ttls || plant_info(plant)->needs_transactions)
-        options.is_transactional = options.has_ttls = true;
-    if (plant_info(plant)->needs_transactions)
-        options.transactions = SIM_CALLS_ON;
-    if (plant_info(plant)->objects && !flags->has_objects)
-        options.objects = plant_info(plant)->objects;
-    if (plant_info(plant)->needs_map)
-        options.map = SIM_MAP_ON;
-    options.has_disaster |= plant_info(plant)->needs_disaster;
-    options.has_backups |= plant_info(plant)->needs_backups;
-    options.has_instants |= plant_info(plant)->needs_instants;
+    add_needs_of(plant_info(plant), &options);
+    if (options.has_tolerance &&
+        (options.has_disaster || options.has_backups || options.has_instants || options.objects))
+        return program_fail_usage("a run with --tolerance has no --disaster, --backups, --instants or --objects");
     if (options.has_backups &&
         (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
@@ -608,6 +622,8 @@ static enum exit_code run_sim(struct call *call)
         {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
         {"disaster", 0, FLAG_SWITCH, &flags.has_disaster, NULL,
          "add a fault beyond the fault model, and an admin who follows status", 0, 0},
+        {"tolerance", 0, FLAG_SWITCH, &flags.has_tolerance, NULL,
+         "check the tolerance that status reports, with full hosts, rot and changes", 0, 0},
         {"map", 0, FLAG_SWITCH, &flags.has_map, NULL,
          "let admins add and remove hosts and pools, and the hosts rebalance", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",

@@ -112,6 +112,15 @@ static void print_watches(const struct sim_watch_counts *counts, FILE *to)
                 counts->runs, counts->changes, counts->outages, counts->compared);
 }
 
+static void print_audits(const struct sim_audit_counts *counts, FILE *to)
+{
+    if (counts->statuses > 0)
+        fprintf(to,
+                "tolerance statuses %" PRIu64 ", values checked %" PRIu64 "; hosts destroyed %" PRIu64
+                ", values read afterwards %" PRIu64 "\n",
+                counts->statuses, counts->values, counts->hosts_destroyed, counts->values_read);
+}
+
 static void print_sessions(const struct sim_session_counts *counts, FILE *to)
 {
     if (counts->runs > 0)
@@ -195,6 +204,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
     print_watches(&report->watches, to);
+    print_audits(&report->audits, to);
     print_sessions(&report->sessions, to);
     print_objects(&report->objects, to);
     print_backups(&report->backups, to);
@@ -311,6 +321,16 @@ static void print_watches_json(struct json_writer *json, const struct sim_watch_
     json_end_object(json);
 }
 
+static void print_audits_json(struct json_writer *json, const struct sim_audit_counts *counts)
+{
+    json_begin_object(json, "tolerance");
+    json_uint(json, "statuses", counts->statuses);
+    json_uint(json, "values_checked", counts->values);
+    json_uint(json, "hosts_destroyed", counts->hosts_destroyed);
+    json_uint(json, "values_read", counts->values_read);
+    json_end_object(json);
+}
+
 static void print_sessions_json(struct json_writer *json, const struct sim_session_counts *counts)
 {
     json_begin_object(json, "sessions");
@@ -386,6 +406,7 @@ static void print_counts_json(struct json_writer *json, const struct sim_report 
     print_reconfigurations_json(json, &report->reconfigurations);
     print_decided_json(json, &report->decided);
     print_watches_json(json, &report->watches);
+    print_audits_json(json, &report->audits);
     print_sessions_json(json, &report->sessions);
     print_objects_json(json, &report->objects);
     print_roles_json(json, &report->roles);

@@ -159,6 +159,6 @@ uint64_t fragment_number(struct slice key);
 
 /** In a write transaction of the memory store, flip one bit of a fragment: see store_memory_rot(). */
 enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice key, struct tag tag,
-                             uint64_t bit_index) MUST_USE;
+                             struct voters handoff, uint64_t bit_index) MUST_USE;
 
 #endif

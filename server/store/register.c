@@ -545,7 +545,8 @@ static enum areg_error bit_flip(struct store_txn *txn, enum table table, struct 
     return error;
 }
 
-enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice key, struct tag tag, uint64_t bit_index)
+enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice key, struct tag tag,
+                             struct voters handoff, uint64_t bit_index)
 {
     const struct register_key table_key = register_key(slot, key);
     struct stored_register found;
@@ -560,7 +561,8 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
         head_bytes -= store_fragment_at(&found, i)->payload.bytes;
     if (tag_is_zero(tag))
         return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key), bit_index % (head_bytes * 8));
-    const struct stored_entry *const entry = entry_in(&found, tag);
+    const struct stored_entry *const entry =
+        handoff.bits ? store_handoff_find(&found, tag, handoff) : entry_in(&found, tag);
     if (!entry || entry->fragment_bytes == 0)
         return AREG_ENOTFOUND;
     const uint64_t bit = bit_index % ((uint64_t)entry->fragment_bytes * 8);

@@ -440,19 +440,25 @@ void store_memory_fail_commit(struct store *store, struct store_fault fault)
     memory->has_fault = true;
 }
 
-enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slice key, struct tag tag,
-                                 uint64_t bit_index)
+enum areg_error store_memory_rot_handoff(struct store *store, uint32_t slot, struct slice key, struct tag tag,
+                                         struct voters position, uint64_t bit_index)
 {
     struct memory_store *const memory = memory_of(store);
     struct store_txn *txn;
     enum areg_error error = memory_begin(store, STORE_WRITE, &txn);
     if (error)
         return error;
-    error = register_rot(txn, slot, key, tag, bit_index);
+    error = register_rot(txn, slot, key, tag, position, bit_index);
     if (error == AREG_OK)
         snapshot_replace(&memory->committed, snapshot_of(txn));
     memory_abort(txn);
     return error ? error : memory_checkpoint(store);
+}
+
+enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slice key, struct tag tag,
+                                 uint64_t bit_index)
+{
+    return store_memory_rot_handoff(store, slot, key, tag, (struct voters){0}, bit_index);
 }
 
 enum areg_error store_memory_rot_record(struct store *store, uint32_t slot, struct slice key, uint64_t bit_index)

@@ -32,6 +32,9 @@ void store_memory_fail_commit(struct store *store, struct store_fault fault);
  */
 enum areg_error store_memory_rot(struct store *store, uint32_t slot, struct slice key, struct tag tag,
                                  uint64_t bit_index) MUST_USE;
+/** Likewise in the handoff of this position; without a position, in the host's own fragment. */
+enum areg_error store_memory_rot_handoff(struct store *store, uint32_t slot, struct slice key, struct tag tag,
+                                         struct voters position, uint64_t bit_index) MUST_USE;
 /** Likewise in the head of a register's record. AREG_ENOTFOUND: there is none; AREG_ECORRUPT: it is corrupt already. */
 enum areg_error store_memory_rot_record(struct store *store, uint32_t slot, struct slice key,
                                         uint64_t bit_index) MUST_USE;

@@ -150,7 +150,9 @@ static void begin(struct command *command, struct sim *sim, const struct typed_c
         .seen_count = sim->changes.count,
     };
     command->console.tell = tell;
-    sim_port_open(&command->port, sim, sim->options.client_count);
+    /* An audit must not end the changes of the first reconfigurer. */
+    sim_port_open(&command->port, sim,
+                  sim->options.client_count + (sim->audit ? sim->options.reconfigurer_count - 1 : 0));
     command->port.on_step = disturb;
     command->port.arg = command;
 }

@@ -1,0 +1,25 @@
+/*
+ * An audit runs the real `status`, and compares the tolerance that it reports with the disks
+ * (docs/research/simulator.md, "The reported tolerance").
+ *
+ * The world goes on while `status` runs. So the audit covers the values that were acknowledged when the command began,
+ * and counts the fragments that a host had then, or at any of its reports.
+ */
+#ifndef SIM_DISASTER_AUDIT_H
+#define SIM_DISASTER_AUDIT_H
+
+#include "core/map.h"
+
+struct sim;
+
+struct audit_result {
+    int tolerance;         /* the least that `status` reports for any shard; -1 also if the command has failed */
+    struct host_set hosts; /* the members of all shards that it has seen up */
+};
+
+/** The last reconfigurer runs the command. */
+struct audit_result audit_run(struct sim *sim);
+/** The host reports its status now. */
+void audit_note_report(struct sim *sim, uint32_t host_index);
+
+#endif

@@ -1,0 +1,31 @@
+/* Which fragments of a register a member's disk really has. */
+#ifndef SIM_FRAGMENTS_H
+#define SIM_FRAGMENTS_H
+
+#include "core/message.h"
+#include "core/quorum.h"
+
+struct sim;
+
+/** Sets of positions, with the handoffs. A tombstone or an empty value counts as all fragments. */
+struct held_tag {
+    struct tag tag;
+    struct tag version;
+    struct voters intact;
+    struct voters rotten;
+    struct voters marked; /* the rotten ones that the host has found */
+};
+
+struct held_tags {
+    unsigned count;
+    struct held_tag at[ENTRY_COUNT_MAX];
+};
+
+/** Empty if the member has lost its disk, or its record is corrupt. */
+struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned member_index, struct slice key);
+/** Whether these members have k different intact fragments of the tag. */
+bool fragments_suffice(struct sim *sim, uint32_t number, struct voters members, struct slice key, struct tag tag);
+/** The members that have a rotten fragment of the register. */
+struct voters fragments_find_rot(struct sim *sim, uint32_t number, struct slice key);
+
+#endif
