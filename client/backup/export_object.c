@@ -5,6 +5,7 @@
 #include "client/backup/export.h"
 
 #include "client/backup/holes.h"
+#include "codec/checksum.h"
 
 #include <stdio.h>
 
@@ -13,12 +14,14 @@ enum { TRY_COUNT_MAX = 4 };
 static const char lacks_piece[] = "a piece is missing. Take the object from an earlier export with " HOLES_IMPORT
                                   ", write it anew, or delete it with \"areg del\"";
 
-/* The register's tag also changes with uploads and garbage, and an id never returns. */
-static struct tag tag_of_id(struct areg_id id)
+/* The register's tag also changes with uploads and garbage. An id never returns, but it stays in an update. */
+static struct tag tag_of_manifest(const struct manifest *manifest)
 {
-    struct bytes_reader reader = bytes_reader_on(id.bytes, sizeof id.bytes);
+    const struct slice updated[] = {manifest->label, manifest->body};
+    const uint64_t state = checksum_value_pieces(updated, 2) ^ manifest->time_ms << 1;
+    struct bytes_reader reader = bytes_reader_on(manifest->id.bytes, sizeof manifest->id.bytes);
     const uint64_t z = bytes_get_u64(&reader) >> 8 | 1;
-    return (struct tag){z, bytes_get_u64(&reader) | 1};
+    return (struct tag){z, (bytes_get_u64(&reader) ^ state) | 1};
 }
 
 /* Turn the outcome of a read into that of the exported value. `manifest` is lent by it. */
@@ -43,7 +46,7 @@ static bool take_name(struct backup *backup, struct access *access, struct manif
     if (!access->error && !name.has_manifest)
         access->error = AREG_ENOTFOUND;
     if (!access->error && name.has_pieces)
-        access->tag = tag_of_id(name.manifest.id);
+        access->tag = tag_of_manifest(&name.manifest);
     *manifest = name.manifest;
     return access->error != AREG_ENOMEM || backup_fail_memory(backup);
 }
