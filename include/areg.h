@@ -983,6 +983,8 @@ struct areg_object_info {
     uint32_t label_bytes;
     bool is_prefix; /* it stands for all names that begin with `name`; all else is zero */
     uint8_t label[AREG_LABEL_BYTES_MAX];
+    /* Open for reading: something that was read so far has an old value key, or lacks encryption. Since 0.4.0. */
+    bool has_old_key;
 };
 
 #define AREG_OBJECT_IF_ABSENT 1u      /* commit, complete: AREG_ESTALE if there is an object */
@@ -991,6 +993,7 @@ struct areg_object_info {
 #define AREG_OBJECT_NOW 8u            /* collect replaced objects, too, although readers may still use them */
 #define AREG_OBJECT_ABORT_UPLOADS 16u /* abort and collect all open uploads */
 #define AREG_OBJECT_IF_METADATA 32u   /* delete: AREG_ESTALE unless the object has `metadata`; since 0.3.0 */
+#define AREG_OBJECT_TOUCH 64u         /* update: the object also gets the present time; since 0.4.0 */
 
 /** All is copied. */
 struct areg_object_options {
@@ -1005,6 +1008,9 @@ struct areg_object_options {
     /* Only with AREG_OBJECT_HAS_SIZE. Writing: any other size is refused. Reading: read ahead up to this offset. */
     uint64_t size_bytes;
     uint64_t piece_count_max; /* pieces of 4 MiB under way, 1..8: fewer need less memory; 0 = 8 */
+    /* Since 0.4.0, so set `struct_bytes`. In place of `base`, which an update does not change: AREG_ESTALE unless the
+     * object has this id and time. If this info has metadata, a write also compares the metadata and the label. */
+    const struct areg_object_info *unchanged;
 };
 
 struct areg_object_query {
@@ -1056,8 +1062,8 @@ AREG_API const struct areg_object_info *areg_object_info(const struct areg_objec
 /** Without a commit, this aborts the upload, which may take 2 s. NULL is allowed. */
 AREG_API void areg_object_close(struct areg_object *object);
 /**
- * Replace the metadata or the label, or both. The data, the id and the time stay. AREG_ENOTFOUND: there is no object.
- * Since 0.3.0.
+ * Replace the metadata or the label, or both. The data and the id stay, and so does the time without
+ * AREG_OBJECT_TOUCH. AREG_ENOTFOUND: there is no object. Since 0.3.0.
  */
 AREG_API enum areg_error areg_object_update(struct areg_client *client, const void *name, size_t name_bytes,
                                             const struct areg_object_options *options) AREG_MUST_USE;
@@ -1186,7 +1192,7 @@ enum areg_call_kind {
     AREG_CALL_UPLOAD_COMPLETE = 58, /* upload, parts -> object */
     AREG_CALL_UPLOAD_ABORT = 59,    /* upload */
     AREG_CALL_UPLOAD_LIST = 60,     /* as AREG_CALL_OBJECT_LIST */
-    AREG_CALL_OBJECT_UPDATE = 61,
+    AREG_CALL_OBJECT_UPDATE = 61,   /* -> object, with only its time */
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */

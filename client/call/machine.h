@@ -90,6 +90,8 @@ struct value_cipher {
     /** Like `reveal`, for the pieces of a GET, which need not be joined. Sets `done->error`. */
     void (*open)(void *arg, struct slice key, struct client_done *done);
     void *arg; /* NULL: values are stored as they are */
+    /** Whether `seal` would now use a later key for this stored value, or another form. NULL: keys never change. */
+    bool (*has_old_key)(void *arg, const struct slice *pieces, unsigned piece_count);
 };
 
 struct machine_options {

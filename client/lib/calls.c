@@ -449,7 +449,7 @@ static bool copy_options(struct areg_call_request *request, struct areg_object_o
                          struct areg_object_query *query)
 {
     const bool is_known =
-        options_copy(options, sizeof *options, request->object) && options_copy(query, sizeof *query, request->query);
+        object_options_copy(options, request->object) && options_copy(query, sizeof *query, request->query);
     request->object = options;
     request->query = query;
     return is_known;

@@ -176,6 +176,11 @@ void admission_leave(struct handle_call *call);
 /** Advance the calls for which their lanes have room. Returns their number. */
 size_t admission_run(struct areg_client *client);
 
+/* ---------------------------------------------------------------- objects.c */
+
+/** As options_copy(), for a struct that has grown. */
+bool object_options_copy(struct areg_object_options *to, const struct areg_object_options *options) MUST_USE;
+
 /* ---------------------------------------------------------------- wrappers.c */
 
 /** A call for which the thread waits. Any wait may run callbacks, which may throw or end the thread. */

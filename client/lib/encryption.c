@@ -252,7 +252,20 @@ static void open_for_call(void *arg, struct slice key, struct client_done *done)
     encryption_reveal(client->encryption, handle_new_pool(client), key, done);
 }
 
+static bool has_old_key(void *arg, const struct slice *pieces, unsigned piece_count)
+{
+    struct encryption *encryption = ((struct areg_client *)arg)->encryption;
+    const struct value_keys *ring = &encryption->keys;
+    struct envelope envelope;
+    reload_if_due(encryption);
+    if (!envelope_parse(pieces, piece_count, &envelope))
+        return ring->plain != PLAIN_WRITE;
+    const struct value_key *key = value_keys_find(ring, envelope.header.key_id);
+    return ring->plain == PLAIN_WRITE || !key || key < &ring->keys[ring->sealing_index];
+}
+
 struct value_cipher encryption_cipher(struct areg_client *client)
 {
-    return (struct value_cipher){seal_for_call, reveal_for_call, open_for_call, client->encryption ? client : NULL};
+    return (struct value_cipher){seal_for_call, reveal_for_call, open_for_call, client->encryption ? client : NULL,
+                                 has_old_key};
 }

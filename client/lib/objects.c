@@ -12,6 +12,12 @@ struct areg_object {
     struct blocking_call stream;
 };
 
+bool object_options_copy(struct areg_object_options *to, const struct areg_object_options *options)
+{
+    const size_t first_bytes = offsetof(struct areg_object_options, unchanged);
+    return options_copy(to, options && options->struct_bytes > 0 ? sizeof *to : first_bytes, options);
+}
+
 /* ---------------------------------------------------------------- resuming a call */
 
 static enum areg_error check_paused(struct areg_client *client, const struct areg_call *call)
@@ -43,7 +49,7 @@ enum areg_error areg_call_commit(struct areg_client *client, struct areg_call *c
 {
     struct areg_object_options known = {0};
     enum areg_error error = check_paused(client, call);
-    if (!error && !options_copy(&known, sizeof known, options))
+    if (!error && !object_options_copy(&known, options))
         error = handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
     return error ? error : resume(client, call, machine_commit(&handle_call_of(call)->machine, &known));
 }

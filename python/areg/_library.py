@@ -192,6 +192,7 @@ class CObjectInfo(ctypes.Structure):
         ("label_bytes", c_uint32),
         ("is_prefix", c_bool),
         _LABEL,
+        ("has_old_key", c_bool),
     ]
 
 
@@ -201,6 +202,7 @@ class CObjectOptions(ctypes.Structure):
         *_sized(c_char_p, "metadata label"),
         ("base", c_char_p),
         *_fields(c_uint64, "size_bytes piece_count_max"),
+        ("unchanged", POINTER(CObjectInfo)),
     ]
 
 

@@ -138,7 +138,8 @@ static void update_object(struct sim *sim, const struct object_register *name, u
     struct object_change *update = &ledger->changes[index];
     if (update->has_failed || update->effect_at)
         accuse(sim, "outcome", name->key, "is updated by a call that has failed, or has taken effect before");
-    else if (update->has_base && !object_id_equal(commit->id, update->base))
+    else if ((update->has_base && !object_id_equal(commit->id, update->base)) ||
+             (update->if_metadata && update->if_metadata != ledger_metadata_of(ledger, name->current)))
         accuse(sim, "condition", name->key, "is updated against the condition of the call");
     ledger->changes[ledger_metadata_of(ledger, name->current)].updated_at = update->effect_at = ledger->clock;
     update->base = commit->id;
@@ -196,6 +197,7 @@ static void take_effect(struct sim *sim, struct object_register *target, const s
     target->version = ballot->version;
     target->number = ballot->number;
     target->has_items = summary.has_items;
+    target->time_ms = summary.time_ms;
     target->is_visible = is_visible;
     if (is_name)
         change_object(sim, target, ballot, &summary);

@@ -28,6 +28,7 @@ struct work {
     uint64_t begin_at;
     struct areg_object_options options;
     struct areg_id base;
+    struct areg_object_info unchanged;
     struct upload upload;
     struct areg_part parts[OBJECT_PART_COUNT];
     bool had_parts; /* its upload had a finished one when it began */
@@ -186,6 +187,19 @@ static enum areg_call_kind draw_kind(struct sim *sim, const struct objects *obje
     }
 }
 
+/* Turn the base of the call into the whole present state of its object. */
+static void expect_unchanged(struct work *work, const struct object_register *name)
+{
+    work->unchanged = (struct areg_object_info){.id = work->base,
+                                                .time_ms = name->time_ms,
+                                                .metadata = &work->if_metadata,
+                                                .metadata_bytes = sizeof work->if_metadata,
+                                                .label_bytes = sizeof name->current};
+    memcpy(work->unchanged.label, &name->current, sizeof name->current);
+    work->options.base = NULL;
+    work->options.unchanged = &work->unchanged;
+}
+
 /* Begin a change with a random condition, and make the options for it. */
 static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_call_kind kind)
 {
@@ -196,7 +210,9 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
     change.has_base = !call->is_final && current && one_in(sim, 4);
     const bool needs_object = kind == AREG_CALL_OBJECT_DELETE || kind == AREG_CALL_OBJECT_UPDATE;
     change.is_if_absent = !call->is_final && !change.has_base && !needs_object && one_in(sim, 6);
-    if (kind == AREG_CALL_OBJECT_DELETE && mix_of(call) == SIM_OBJECTS_UPDATES && !call->is_final)
+    const bool has_updates = mix_of(call) == SIM_OBJECTS_UPDATES && !call->is_final;
+    const bool is_if_unchanged = has_updates && change.has_base && !one_in(sim, 3);
+    if (is_if_unchanged || (has_updates && kind == AREG_CALL_OBJECT_DELETE))
         change.if_metadata = work->if_metadata = ledger_metadata_of(ledger, current);
     if (kind == AREG_CALL_OBJECT_WRITE) {
         change.streams[change.stream_count++] = work->stream;
@@ -211,10 +227,13 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
                                                  .label_bytes = sizeof *index,
                                                  .metadata = index,
                                                  .metadata_bytes = sizeof *index};
+    if (is_if_unchanged)
+        expect_unchanged(work, ledger_name(ledger, work->name));
     if (kind == AREG_CALL_OBJECT_UPDATE) {
+        work->options.flags = one_in(sim, 2) ? AREG_OBJECT_TOUCH : 0;
         work->options.label = NULL;
         work->options.label_bytes = 0;
-    } else if (change.if_metadata) {
+    } else if (change.if_metadata && !is_if_unchanged) {
         work->options.flags = AREG_OBJECT_IF_METADATA;
         work->options.metadata = &work->if_metadata;
     }
@@ -323,7 +342,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         .kind = kind, .key = work->name, .object = &work->options, .upload = &work->upload.id};
     options->object = sim->objects->settings;
     options->timeout_ms = call->is_final ? AREG_FOREVER : TIMEOUT_MS;
-    options->cipher = (struct value_cipher){seal, reveal, open_pieces, objects->is_encrypted ? objects : NULL};
+    options->cipher = (struct value_cipher){seal, reveal, open_pieces, objects->is_encrypted ? objects : NULL, NULL};
     sim->objects->running[call->client_index] = 0;
     if (kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_UPLOAD_PART) {
         request->position = draw_scale(sim, 1, OBJECT_PART_COUNT);

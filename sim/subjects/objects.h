@@ -37,7 +37,7 @@ struct object_change {
     struct areg_id base;
     bool has_base;
     bool is_if_absent;
-    uint32_t if_metadata; /* the condition of a delete; 0: none */
+    uint32_t if_metadata; /* a condition; 0: none */
     uint32_t update;      /* of a commit: the last one that has taken effect */
     uint64_t updated_at;  /* of a commit or an update: when its metadata was replaced; 0: not yet */
     bool has_failed;      /* so it must never take effect */
@@ -72,6 +72,7 @@ struct object_register {
     bool is_visible;
     uint64_t turned_at; /* when `is_visible` last changed */
     uint32_t current;   /* a name's object */
+    uint64_t time_ms;   /* of that object */
     uint32_t ballot_count;
     size_t ballot_room;
     struct object_ballot *ballots;

@@ -114,6 +114,29 @@ static void only_a_commit_whose_condition_holds_changes_the_object(void)
     expect("b", LARGE_BYTES);
 }
 
+static void each_kind_of_update_ends_the_condition_unchanged(void)
+{
+    const struct areg_object_options updates[] = {
+        {.metadata = "m", .metadata_bytes = 1}, {.label = "l", .label_bytes = 1}, {.flags = AREG_OBJECT_TOUCH}};
+    for (size_t i = 0; i < sizeof updates / sizeof *updates; i++) {
+        struct areg_object *old;
+        put("u", 1);
+        MUST(areg_object_open(client, NAME("u"), NULL, &old) == AREG_OK);
+        struct areg_object_options options = {.struct_bytes = sizeof options, .unchanged = areg_object_info(old)};
+        MUST(areg_object_update(client, NAME("u"), &options) == AREG_OK);
+        MUST(areg_object_update(client, NAME("u"), &updates[i]) == AREG_OK);
+        MUST(areg_object_update(client, NAME("u"), &options) == AREG_ESTALE);
+        MUST(areg_object_delete(client, NAME("u"), &options) == AREG_ESTALE);
+        struct areg_object *object = written("u", 2);
+        MUST(areg_object_commit(object, &options) == AREG_ESTALE);
+        areg_object_close(object);
+        expect("u", 1);
+        options.struct_bytes = 0; /* The struct of an older program ends before that field. */
+        MUST(areg_object_delete(client, NAME("u"), &options) == AREG_OK);
+        areg_object_close(old);
+    }
+}
+
 static void put_part(const struct areg_upload *upload, uint32_t number, size_t offset, size_t bytes)
 {
     struct areg_object *part;
@@ -167,6 +190,7 @@ int main(int argc, char **argv)
     MUST(areg_put(client, NAME("na"), "", 0, NULL, NULL) == AREG_EINVAL);
     every_size_returns_and_a_replaced_object_lasts_until_it_is_collected();
     only_a_commit_whose_condition_holds_changes_the_object();
+    each_kind_of_update_ends_the_condition_unchanged();
     parts_become_one_object_and_other_attempts_become_garbage();
     a_listing_shows_each_directory_that_has_an_object_once();
     put("g", 1);

@@ -6,7 +6,7 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 
-enum { UPLOAD_DAYS = 7, EMPTY_BODY_BYTES_MAX = 256 };
+enum { UPLOAD_DAYS = 7, EMPTY_BODY_BYTES_MAX = 256, SKEW_MS_MAX = 15 * 60 * 1000 };
 
 static void read_name(struct machine *machine, enum client_op_kind kind);
 
@@ -106,7 +106,7 @@ static enum areg_error take_name(struct machine *machine, const struct client_do
         const struct summary summary = summary_decode(slice_borrow(done->summary, done->summary_bytes));
         name->has_manifest = summary.is_visible;
         name->has_pieces = summary.has_pieces;
-        name->manifest = (struct manifest){.id = summary.id, .bytes = summary.bytes};
+        name->manifest = (struct manifest){.id = summary.id, .bytes = summary.bytes, .time_ms = summary.time_ms};
     }
     /* Hosts show at least 1 ms, and each has its own timer. */
     const bool is_due = done->ttl_left_ms <= 1 || tag_equal(done->version, object->settings.due_version);
@@ -179,11 +179,11 @@ static void begin_edit(struct machine *machine, name_edit_fn *edit, object_then_
     struct object_call *object = machine->object;
     object->edit = edit;
     object->then = then;
-    object->replaces_manifest = replaces_manifest;
+    object->replaces_manifest = replaces_manifest && object->expected.depth != COMPARES_ALL;
     machine->conflict_count = 0;
     machine_restart_timeout(machine);
     if (!write_unread(machine))
-        read_name(machine, replaces_manifest ? CLIENT_STAT : CLIENT_GET);
+        read_name(machine, object->replaces_manifest ? CLIENT_STAT : CLIENT_GET);
 }
 
 void name_edit(struct machine *machine, name_edit_fn *edit, object_then_fn *then)
@@ -280,6 +280,38 @@ void name_abort(struct machine *machine, object_then_fn *then)
     name_edit(machine, edit_abort, then);
 }
 
+/* ---------------------------------------------------------------- conditions */
+
+static enum areg_error open_present(struct machine *machine, struct slice *plain, struct object_body *body)
+{
+    const struct object_call *object = machine->object;
+    const struct slice stored = {object->read.manifest.body.at, object->read.manifest.body.bytes, object->value.owner};
+    return object_open_body(machine, object_key_at(machine, OBJECT_NAME), stored, plain, body);
+}
+
+static enum areg_error check_metadata(struct machine *machine, struct slice expected)
+{
+    __attribute__((cleanup(slice_unref))) struct slice plain = {0};
+    struct object_body body;
+    const enum areg_error error = open_present(machine, &plain, &body);
+    if (error || slice_equal(body.metadata, expected) || PLANTED(PLANT_OBJECT_DELETE_BLIND))
+        return error;
+    return object_fail(machine, AREG_ESTALE, "the object has other metadata");
+}
+
+static enum areg_error check_condition(struct machine *machine, const struct object_name *name)
+{
+    const struct object_state *expected = &machine->object->expected;
+    const enum areg_error error = object_check_condition(machine, name);
+    if (error || !machine->object->has_base || expected->depth != COMPARES_ALL)
+        return error;
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+    const uint32_t bytes = object_open_label(machine, object_key_at(machine, OBJECT_NAME), name->manifest.label, label);
+    if (!slice_equal(slice_borrow(label, bytes), slice_borrow(expected->label, expected->label_bytes)))
+        return object_fail(machine, AREG_ESTALE, "the object has another label");
+    return check_metadata(machine, expected->metadata);
+}
+
 /* ---------------------------------------------------------------- commits */
 
 enum areg_error name_prepare(struct machine *machine, uint64_t bytes, struct slice table, struct slice data)
@@ -339,7 +371,7 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
         return object_fail(machine, AREG_EMAYBE, "the name does not show whether this commit has taken effect");
     if (has_pieces && !is_open(name, object->id) && !is_blind)
         return refuse_ended(machine);
-    const enum areg_error error = object_check_condition(machine, name);
+    const enum areg_error error = check_condition(machine, name);
     if (error)
         return error;
     *change = has_pieces || only_shrinks(name, &object->manifest) ? NAME_CHANGES : NAME_GROWS;
@@ -365,15 +397,8 @@ static enum areg_error check_present(struct machine *machine, const struct objec
 {
     if (machine->object->is_in_doubt)
         return AREG_EMAYBE;
-    return name->has_manifest ? object_check_condition(machine, name)
+    return name->has_manifest ? check_condition(machine, name)
                               : object_fail(machine, AREG_ENOTFOUND, "there is no such object");
-}
-
-static enum areg_error open_present(struct machine *machine, struct slice *plain, struct object_body *body)
-{
-    const struct object_call *object = machine->object;
-    const struct slice stored = {object->read.manifest.body.at, object->read.manifest.body.bytes, object->value.owner};
-    return object_open_body(machine, object_key_at(machine, OBJECT_NAME), stored, plain, body);
 }
 
 /* Readers take the pieces of an encrypted body for encrypted, so a plain body stays plain. */
@@ -398,6 +423,12 @@ static enum areg_error replace_metadata(struct machine *machine, struct manifest
     return error;
 }
 
+/* Conditions compare the time, so it must not return to a former value. It goes back only from a wrong date. */
+static void touch(struct manifest *manifest, uint64_t now_ms)
+{
+    manifest->time_ms = manifest->time_ms > now_ms + SKEW_MS_MAX ? now_ms : u64_max(now_ms, manifest->time_ms + 1);
+}
+
 static enum areg_error edit_update(struct machine *machine, struct object_name *name, enum name_change *change)
 {
     struct object_call *object = machine->object;
@@ -411,6 +442,9 @@ static enum areg_error edit_update(struct machine *machine, struct object_name *
                             slice_borrow(object->info.label, object->info.label_bytes), &object->manifest.label);
         name->manifest.label = object->manifest.label;
     }
+    if (object->flags & AREG_OBJECT_TOUCH)
+        touch(&name->manifest, machine->time.wall_ms);
+    object->info.time_ms = name->manifest.time_ms;
     *change = name->manifest.body.bytes > former_bytes ? NAME_GROWS : NAME_CHANGES;
     return error;
 }
@@ -421,21 +455,11 @@ void object_update_begin(struct machine *machine)
     name_edit(machine, edit_update, object_end);
 }
 
-static enum areg_error check_metadata(struct machine *machine)
-{
-    __attribute__((cleanup(slice_unref))) struct slice plain = {0};
-    struct object_body body;
-    const enum areg_error error = open_present(machine, &plain, &body);
-    if (error || slice_equal(body.metadata, machine->object->metadata) || PLANTED(PLANT_OBJECT_DELETE_BLIND))
-        return error;
-    return object_fail(machine, AREG_ESTALE, "the object has other metadata");
-}
-
 static enum areg_error edit_delete(struct machine *machine, struct object_name *name, enum name_change *change)
 {
     enum areg_error error = check_present(machine, name);
     if (!error && machine->object->flags & AREG_OBJECT_IF_METADATA)
-        error = check_metadata(machine);
+        error = check_metadata(machine, machine->object->metadata);
     if (error)
         return error;
     retire(machine->object, name);

@@ -12,7 +12,7 @@ enum {
     HOUR_MS = 3600 * 1000,
     CLAIM_MS = 60 * 1000,
     KNOWN_FLAGS = AREG_OBJECT_IF_ABSENT | AREG_OBJECT_HAS_SIZE | AREG_OBJECT_AFTER | AREG_OBJECT_NOW |
-                  AREG_OBJECT_ABORT_UPLOADS | AREG_OBJECT_IF_METADATA,
+                  AREG_OBJECT_ABORT_UPLOADS | AREG_OBJECT_IF_METADATA | AREG_OBJECT_TOUCH,
 };
 
 /* ---------------------------------------------------------------- steps */
@@ -52,12 +52,18 @@ enum areg_error object_error_without_effect(const struct machine *machine)
     return machine->object->has_met_full ? AREG_EFULL : AREG_EUNAVAIL;
 }
 
+bool object_is_base(const struct object_call *object, const struct object_name *name)
+{
+    return name_is_current(name, object->base) &&
+           (object->expected.depth == COMPARES_ID || name->manifest.time_ms == object->expected.time_ms);
+}
+
 enum areg_error object_check_condition(struct machine *machine, const struct object_name *name)
 {
     const struct object_call *object = machine->object;
     if (object->flags & AREG_OBJECT_IF_ABSENT && name->has_manifest)
         return object_fail(machine, AREG_ESTALE, "the object exists");
-    if (object->has_base && !name_is_current(name, object->base))
+    if (object->has_base && !object_is_base(object, name))
         return object_fail(machine, AREG_ESTALE, "the object was replaced or deleted");
     return AREG_OK;
 }
@@ -174,9 +180,9 @@ enum areg_error object_summarize(struct machine *machine, struct slice key, stru
 
 /* ---------------------------------------------------------------- beginning and end */
 
-enum areg_error object_take_options(struct machine *machine, const struct areg_object_options *options)
+static enum areg_error check_options(struct machine *machine, const struct areg_object_options *options)
 {
-    struct object_call *object = machine->object;
+    const struct areg_object_info *unchanged = options->unchanged;
     if (options->flags & ~(uint32_t)KNOWN_FLAGS)
         return object_fail(machine, AREG_EINVAL, "an option needs a later release of the library");
     if ((!options->metadata && options->metadata_bytes > 0) || (!options->label && options->label_bytes > 0))
@@ -187,10 +193,45 @@ enum areg_error object_take_options(struct machine *machine, const struct areg_o
         return object_fail(machine, AREG_EINVAL, "give either a base or AREG_OBJECT_IF_ABSENT");
     if (options->flags & AREG_OBJECT_IF_METADATA && machine->request.kind != AREG_CALL_OBJECT_DELETE)
         return object_fail(machine, AREG_EINVAL, "AREG_OBJECT_IF_METADATA is only for a delete");
+    if (options->flags & AREG_OBJECT_TOUCH && machine->request.kind != AREG_CALL_OBJECT_UPDATE)
+        return object_fail(machine, AREG_EINVAL, "AREG_OBJECT_TOUCH is only for an update");
+    if (unchanged && (options->base || options->flags & AREG_OBJECT_IF_ABSENT))
+        return object_fail(machine, AREG_EINVAL, "give only one of unchanged, base and AREG_OBJECT_IF_ABSENT");
+    if (unchanged &&
+        (unchanged->metadata_bytes > AREG_METADATA_BYTES_MAX || unchanged->label_bytes > AREG_LABEL_BYTES_MAX))
+        return object_fail(machine, AREG_EINVAL, "the option unchanged must be the info of an object");
+    return AREG_OK;
+}
+
+/* `info` may be NULL. False: out of memory. */
+static bool copy_state(struct object_state *state, const struct areg_object_info *info)
+{
+    *state = (struct object_state){.depth = info ? COMPARES_TIME : COMPARES_ID, .time_ms = info ? info->time_ms : 0};
+    if (!info || !info->metadata)
+        return true;
+    state->depth = COMPARES_ALL;
+    state->label_bytes = info->label_bytes;
+    memcpy(state->label, info->label, info->label_bytes);
+    state->metadata = slice_copy(slice_borrow(info->metadata, info->metadata_bytes));
+    return state->metadata.bytes == info->metadata_bytes;
+}
+
+enum areg_error object_take_options(struct machine *machine, const struct areg_object_options *options)
+{
+    struct object_call *object = machine->object;
+    const struct areg_id *base = options->unchanged ? &options->unchanged->id : options->base;
+    struct object_state expected;
+    const enum areg_error error = check_options(machine, options);
+    if (error)
+        return error;
+    if (!copy_state(&expected, options->unchanged))
+        return object_fail(machine, AREG_ENOMEM, "%s", error_sentence(AREG_ENOMEM));
     if (options->metadata) {
         const struct slice copy = slice_copy(slice_borrow(options->metadata, options->metadata_bytes));
-        if (copy.bytes != options->metadata_bytes)
+        if (copy.bytes != options->metadata_bytes) {
+            slice_unref(&expected.metadata);
             return object_fail(machine, AREG_ENOMEM, "%s", error_sentence(AREG_ENOMEM));
+        }
         slice_unref(&object->metadata);
         object->metadata = copy;
         object->has_metadata = true;
@@ -202,10 +243,12 @@ enum areg_error object_take_options(struct machine *machine, const struct areg_o
         object->info.label_bytes = (uint32_t)options->label_bytes;
         object->has_label = true;
     }
-    if (options->base || options->flags & AREG_OBJECT_IF_ABSENT) {
+    if (base || options->flags & AREG_OBJECT_IF_ABSENT) {
         object->flags = (object->flags & ~AREG_OBJECT_IF_ABSENT) | (options->flags & AREG_OBJECT_IF_ABSENT);
-        object->has_base = options->base != NULL;
-        object->base = options->base ? *options->base : object->base;
+        object->has_base = base != NULL;
+        object->base = base ? *base : object->base;
+        slice_unref(&object->expected.metadata);
+        object->expected = expected;
     }
     return AREG_OK;
 }
@@ -305,6 +348,7 @@ void object_fini(struct machine *machine)
     free(object->parts);
     name_fini(&object->read);
     slice_unref(&object->value);
+    slice_unref(&object->expected.metadata);
     slice_unref(&object->metadata);
     slice_unref(&object->manifest.label);
     slice_unref(&object->manifest.table);

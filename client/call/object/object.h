@@ -33,6 +33,15 @@ typedef enum areg_error name_edit_fn(struct machine *machine, struct object_name
 /** The detail is in the machine. */
 typedef void object_then_fn(struct machine *machine, enum areg_error error);
 
+/** What the option `unchanged` asks of the object `base`. */
+struct object_state {
+    enum { COMPARES_ID, COMPARES_TIME, COMPARES_ALL } depth; /* each includes the former ones */
+    uint64_t time_ms;
+    struct slice metadata; /* counted */
+    uint32_t label_bytes;
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+};
+
 struct object_call {
     struct object_settings settings;
     bool is_under_hold; /* an admin collects one name although its pool has a hold */
@@ -42,6 +51,7 @@ struct object_call {
     uint32_t flags;
     struct areg_id base;
     bool has_base;
+    struct object_state expected;
     uint64_t size_bytes;
     unsigned window_max;
     struct slice metadata; /* counted */
@@ -94,6 +104,8 @@ void object_end(struct machine *machine, enum areg_error error);
 enum areg_error object_error(struct machine *machine, const struct machine_outcome *outcome);
 /** In the place of AREG_EMAYBE, when it is known that the object is as it was. */
 enum areg_error object_error_without_effect(const struct machine *machine);
+/** Whether this is the object of the call's base, as far as its id and time show. */
+bool object_is_base(const struct object_call *object, const struct object_name *name);
 enum areg_error object_check_condition(struct machine *machine, const struct object_name *name);
 enum areg_error object_check_size(struct machine *machine, uint64_t bytes);
 struct areg_id object_new_id(struct machine *machine);

@@ -117,11 +117,19 @@ static void plan(struct object_call *object)
     }
 }
 
+static void note_key(struct machine *machine, const struct slice *stored, unsigned slice_count)
+{
+    const struct value_cipher *cipher = &machine->options.cipher;
+    if (cipher->arg && cipher->has_old_key && cipher->has_old_key(cipher->arg, stored, slice_count))
+        machine->object->info.has_old_key = true;
+}
+
 /* By its size, a piece shows whether it is encrypted; its data may look like anything. */
 static void reveal(struct machine *machine, const struct piece_get *get, struct client_done *done)
 {
     const struct reader *reader = machine->object->own;
     const bool is_sealed = done->value_bytes == get->bytes + AREG_ENCRYPTION_BYTES;
+    note_key(machine, done->pieces, done->piece_count);
     if ((is_sealed || reader->is_sealed) && machine->options.cipher.arg)
         machine->options.cipher.open(machine->options.cipher.arg, key_of(machine->object, get, reader->body.seal_id),
                                      done);
@@ -332,13 +340,14 @@ static enum areg_error take_manifest(struct machine *machine)
     const struct manifest *manifest = &object->read.manifest;
     if (!object->read.has_manifest)
         return object_fail(machine, AREG_ENOTFOUND, "there is no such object");
-    if (object->has_base && !object_id_equal(object->base, manifest->id))
+    if (object->has_base && !object_is_base(object, &object->read))
         return object_fail(machine, AREG_ESTALE, "the object was replaced");
     const struct slice key = object_key_at(machine, OBJECT_NAME);
     const struct slice stored = {manifest->body.at, manifest->body.bytes, object->value.owner};
     const enum areg_error error = object_open_body(machine, key, stored, &reader->plain, &reader->body);
     if (error)
         return error;
+    note_key(machine, &stored, 1);
     reader->is_sealed = reader->plain.bytes != stored.bytes;
     object->id = object->info.id = manifest->id;
     object->info.bytes = reader->body.bytes;
