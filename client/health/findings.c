@@ -39,10 +39,24 @@ bool shards_have_unfinished_rescue(const struct shards *shards)
     return false;
 }
 
+/* A shard that is being recoded tolerates as much as the weaker of its two codes. */
+const struct pool *shards_find_stronger_than_map(const struct shards *shards)
+{
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    if (!own || !own->is_selected || !own->has_current)
+        return NULL;
+    const unsigned tolerance = code_tolerance(own->current.code);
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->has_current && code_tolerance(shard->current.code) > tolerance &&
+            (!shard->has_pending || code_tolerance(shard->pending.code) > tolerance))
+            return shard->pool;
+    return NULL;
+}
+
 enum health findings_worst_health(const struct cluster_view *view)
 {
     const bool holds_up = shards_founded_map(&view->shards) && shards_have_unfinished_rescue(&view->shards);
-    enum health worst = holds_up ? HEALTH_DEGRADED : HEALTH_GOOD;
+    enum health worst = holds_up || shards_find_stronger_than_map(&view->shards) ? HEALTH_DEGRADED : HEALTH_GOOD;
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         const enum health health = shard_health(shard, view->hosts, view->host_count, NULL, 0).health;
         worst = shard->is_selected && health > worst ? health : worst;

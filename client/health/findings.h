@@ -14,7 +14,12 @@ bool shards_await_leap(const struct shards *shards);
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map);
 /** The same for any selected shard. */
 bool shards_have_unfinished_rescue(const struct shards *shards);
-/** The worst health of the selected shards. An unfinished rescue holds up the rebalancer, so it counts as degraded. */
+/** A pool whose code tolerates more failures than that of the map's shard, if that is selected; otherwise NULL. */
+const struct pool *shards_find_stronger_than_map(const struct shards *shards);
+/**
+ * The worst health of the selected shards. An unfinished rescue holds up the rebalancer, so it counts as degraded. So
+ * does a map that is weaker than a pool.
+ */
 enum health findings_worst_health(const struct cluster_view *view);
 /** Whether some selected shards are stopped, and all of these only because they are full. */
 bool findings_is_only_full(const struct cluster_view *view);

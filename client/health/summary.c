@@ -95,6 +95,8 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
         .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
     for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++)
         add_shard(&pool, shard_health(shard, view->hosts, view->host_count, NULL, 0));
+    if (first->shard == MAP_SHARD && pool.health == HEALTH_GOOD && shards_find_stronger_than_map(&view->shards))
+        pool.health = HEALTH_DEGRADED;
     if (pool.pool.kind == POOL_OBJECTS)
         pool.garbage = garbage_of(view, first);
     pool.usage = usage_of(view, first->pool);

@@ -3,6 +3,7 @@
 #include "client/placement/placement.h"
 #include "core/check.h"
 #include "core/map_pools.h"
+#include "core/minmax.h"
 #include "core/text/suggest.h"
 
 #include <stdarg.h>
@@ -419,17 +420,56 @@ bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
 
 /* ---------------------------------------------------------------- placing */
 
-/* The map tolerates as many failures as any pool, as far as there are hosts. */
+/* Whether the hosts of a pool can give a shard of this code its members, so that it tolerates the loss of any rack. */
+static bool can_tolerate_racks(const struct map *map, const struct map_pool *pool, struct code code)
+{
+    uint8_t members[MEMBER_COUNT_MAX];
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count && count < code.n; i++)
+        if (map_pool_may_use(map, pool, i) && map_count_in_rack(map, members, count, i) < code_tolerance(code))
+            members[count++] = (uint8_t)i;
+    return count == code.n;
+}
+
+/*
+ * The map tolerates as many failures as any pool, as far as there are hosts. It does without further copies if they
+ * would crowd into a rack whose loss a pool tolerates.
+ */
+static struct code own_code(const struct map *map, const struct map_pool *own, unsigned host_count)
+{
+    unsigned needed_count = 1;
+    bool needs_racks = false;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        if (pool == own || pool->state == POOL_DELETING)
+            continue;
+        needed_count = (unsigned)u64_max(needed_count, 2 * code_tolerance(pool->pool.code) + 1);
+        needs_racks = needs_racks || can_tolerate_racks(map, pool, pool->pool.code);
+    }
+    const unsigned count_max =
+        (unsigned)u64_min(u64_max(needed_count, OWN_COPY_COUNT_MIN), u64_min(host_count, MEMBER_COUNT_MAX));
+    for (unsigned count = count_max; needs_racks && count >= needed_count; count--)
+        if (can_tolerate_racks(map, own, code_plain(count, 1)))
+            return code_plain(count, 1);
+    return code_plain(count_max > 0 ? count_max : 1, 1);
+}
+
+bool map_can_be_stronger(const struct map *map, const struct host_set *down)
+{
+    const struct map_pool *own = map_pool_of_shard(map, MAP_SHARD);
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        count += map->hosts[i].weight > 0 && (!host_set_has(down, i) || map_pool_slot_count(own, i) > 0);
+    const struct code code = own_code(map, own, count);
+    return code_tolerance(code) > code_tolerance(own->pool.code) ||
+           (code.n != own->pool.code.n && map_pool_fatal_rack(map, own) && can_tolerate_racks(map, own, code));
+}
+
 static void choose_own_code(struct map_edit *edit, struct map_pool *own)
 {
-    unsigned wanted_count = OWN_COPY_COUNT_MIN;
-    for (const struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
-        if (pool != own && pool->state != POOL_DELETING && 2 * code_tolerance(pool->pool.code) + 1 > wanted_count)
-            wanted_count = 2 * code_tolerance(pool->pool.code) + 1;
     unsigned count = 0;
-    for (unsigned i = 0; i < edit->map->host_count && count < wanted_count && count < MEMBER_COUNT_MAX; i++)
+    for (unsigned i = 0; i < edit->map->host_count; i++)
         count += edit->map->hosts[i].weight > 0 && (!host_set_has(&edit->down, i) || has_slot(edit, own, i));
-    own->pool.code = code_plain(count > 0 ? count : 1, 1);
+    own->pool.code = own_code(edit->map, own, count);
     edit_of(edit, own)->is_loose |= own->pool.code.n != edit_of(edit, own)->member_count;
 }
 

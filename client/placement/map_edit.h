@@ -101,5 +101,10 @@ void map_edit_leave_in_place(struct map_edit *edit, const struct config *present
  * map_wanted_config() of MAP_SHARD gives its c0.
  */
 bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up) MUST_USE;
+/**
+ * Whether any edit of this founded map, also an empty one, would let its own pool tolerate the loss of more hosts, or
+ * of a rack. That happens when hosts return that were down during the last edit.
+ */
+bool map_can_be_stronger(const struct map *map, const struct host_set *down);
 
 #endif

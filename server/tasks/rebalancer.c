@@ -2,10 +2,11 @@
  * The task that makes the cluster what its map wants (docs/internals/map.md, "Rebalancing"). The first member of the
  * map's shard acts, or a later one while all before it are silent. Two at once are safe, and only waste some work.
  *
- * The shards are the job of shard_moves.h. This file follows the map's register, completes a founding, and takes hosts
- * that have left and pools that were deleted out of the map.
+ * The shards are the job of shard_moves.h. This file follows the map's register, completes a founding, takes hosts
+ * that have left and pools that were deleted out of the map, and gives the map the copies that an outage has cost it.
  */
 #include "client/map/job.h"
+#include "client/placement/map_edit.h"
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/time_units.h"
@@ -188,6 +189,28 @@ static struct map *clean(const struct shard_moves *moves)
     return edited;
 }
 
+/*
+ * The map with the members that its own shard would have got without an outage; NULL: they do not all serve, or nothing
+ * is to gain. It completes an admin's edit, too. A shard that is not done may be waiting for a rescue's map.
+ */
+static struct map *strengthen(const struct shard_moves *moves)
+{
+    if (!moves->is_weak || moves->map->is_paused || !shard_moves_is_done(moves, MAP_SHARD))
+        return NULL;
+    const struct host_set down = shard_moves_down(moves);
+    if (!map_can_be_stronger(moves->map, &down))
+        return NULL;
+    struct map_edit edit;
+    bool is_possible = map_edit_begin(&edit, moves->map);
+    edit.down = down;
+    is_possible = is_possible && map_edit_finish(&edit);
+    for (unsigned i = 0; is_possible && i < moves->map->host_count; i++)
+        is_possible = !host_set_has(&down, i) || map_pool_slot_count(map_pool_of_shard(edit.map, MAP_SHARD), i) == 0;
+    struct map *edited = is_possible ? map_ref(edit.map) : NULL;
+    map_edit_fini(&edit);
+    return edited;
+}
+
 static void begin_job(struct rebalancer *self, struct map *map, uint64_t now_ns)
 {
     struct map *edited = NULL;
@@ -195,7 +218,7 @@ static void begin_job(struct rebalancer *self, struct map *map, uint64_t now_ns)
         self->goal = MAP_READ;
     else if (!map_is_founded(map) && now_ns >= self->active_ns + TAKEOVER_NS)
         self->goal = MAP_FOUND;
-    else if (self->moves.map == map && (edited = clean(&self->moves)))
+    else if (self->moves.map == map && ((edited = clean(&self->moves)) || (edited = strengthen(&self->moves))))
         self->goal = MAP_WRITE;
     else
         return;

@@ -1,5 +1,6 @@
 #include "server/tasks/shard_moves.h"
 
+#include "client/placement/map_edit.h"
 #include "core/backoff.h"
 #include "core/check.h"
 #include "core/map_pools.h"
@@ -60,6 +61,11 @@ struct shard_work {
 static bool is_moving(const struct shard_work *work)
 {
     return work->state == SHARD_PENDING || (work->state == SHARD_UNWANTED && work->is_running);
+}
+
+bool shard_moves_is_done(const struct shard_moves *moves, uint32_t shard)
+{
+    return ((const struct shard_work *)shard_table_find(&moves->shards, shard))->state == SHARD_DONE;
 }
 
 static void wake_at(struct shard_moves *moves, uint64_t wake_ns)
@@ -168,6 +174,7 @@ bool shard_moves_follow(struct shard_moves *moves, struct map *map, uint64_t now
     moves->is_deleting = moves->may_free_name = false;
     for (unsigned i = 0; map && i < map->pool_count; i++)
         moves->is_deleting |= map->pools[i].state == POOL_DELETING;
+    moves->is_weak = map && map_can_be_stronger(map, &(struct host_set){0});
     moves->status = (struct rebalancer_status){0};
     memset(moves->hosts, 0, sizeof moves->hosts);
     return true;
@@ -225,6 +232,15 @@ static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t
     host->state = shard_moves_state(&listed->id, listed->incarnation, done);
     host->has_map |= done->fence <= FENCE_WAITING && done->hello.copy_serial >= moves->map->serial;
     host->due_ns = now_ns + (host->state == MEMBER_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
+}
+
+struct host_set shard_moves_down(const struct shard_moves *moves)
+{
+    struct host_set down = {0};
+    for (unsigned i = 0; i < moves->map->host_count; i++)
+        if (moves->hosts[i].state != MEMBER_UP)
+            host_set_add(&down, i);
+    return down;
 }
 
 enum { ADVICE_BYTES = HOST_ID_BYTES_MAX + 48 };
@@ -467,7 +483,7 @@ void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t
         return;
     const unsigned states = take_stock(moves);
     const bool has_changes = (states >> SHARD_UNWANTED & 1) && !moves->map->is_paused;
-    const bool are_greeted = greet_hosts(moves, client, now_ns, has_changes || moves->is_deleting);
+    const bool are_greeted = greet_hosts(moves, client, now_ns, has_changes || moves->is_deleting || moves->is_weak);
     const bool is_surveyed = (are_greeted && !(states >> SHARD_UNKNOWN & 1)) || now_ns >= moves->begun_ns + SURVEY_NS;
     wake_at(moves, is_surveyed ? UINT64_MAX : moves->begun_ns + SURVEY_NS);
     for (unsigned pass = 0; pass < 2; pass++)

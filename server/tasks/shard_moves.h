@@ -32,6 +32,7 @@ struct shard_moves {
     uint64_t wake_ns;
     bool is_deleting;   /* the map has a deleted pool, */
     bool may_free_name; /* and no host serves that any more (P5) */
+    bool is_weak;       /* with all hosts up, the map could give its own shard more tolerance */
     struct rebalancer_status status;
 
     uint64_t begun_ns; /* of this map */
@@ -63,6 +64,10 @@ bool shard_moves_follow(struct shard_moves *moves, struct map *map, uint64_t now
 void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t now_ns);
 /** Outcomes of other operations are ignored. */
 void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct client_done *done);
+/** Whether a shard of the map is done. */
+bool shard_moves_is_done(const struct shard_moves *moves, uint32_t shard);
+/** The hosts of the map that did not serve at their last greeting. Greetings are repeated while `is_weak`. */
+struct host_set shard_moves_down(const struct shard_moves *moves);
 /** Assert the invariants. */
 void shard_moves_check(const struct shard_moves *moves);
 

@@ -307,6 +307,7 @@ static void print_map_json(struct json_writer *json, const struct cluster_view *
     }
     json_begin_object(json, "map");
     json_uint(json, "serial", view->shards.map->serial);
+    json_bool(json, "weaker_than_pools", shards_find_stronger_than_map(&view->shards) != NULL);
     print_shard_json(json, "shard", view, shard);
     json_end_object(json);
 }

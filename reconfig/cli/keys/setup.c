@@ -142,10 +142,14 @@ static enum areg_error choose_code(const char *text, unsigned host_count, struct
     return AREG_OK;
 }
 
-/* For a pool that needs compare-and-set, beside one with any code. */
+/* For a pool that needs compare-and-set, beside one with any code. It tolerates at least as many failures. */
 static struct code deciding_code(struct code code)
 {
-    return code_can_decide(code) ? code : default_code(code.n);
+    if (code_can_decide(code))
+        return code;
+    const struct code usual = default_code(code.n);
+    const unsigned tolerance = code_tolerance(code);
+    return code_tolerance(usual) >= tolerance ? usual : code_plain(code.n, code.n - 2 * tolerance);
 }
 
 static enum areg_error add_meta_pool(struct cluster *cluster, const char *prefix, struct code code,

@@ -12,7 +12,12 @@ static void print_changes(FILE *to, const struct map *before, const struct map *
 {
     if (!before)
         fprintf(to, "%u hosts, %u pool%s", map->host_count, map->pool_count - 1, map->pool_count == 2 ? "" : "s");
-    else if (map_print_changes(to, before, map, "; ") == 0)
+    if (!before || map_print_changes(to, before, map, "; ") > 0)
+        return;
+    const unsigned copy_count = map_pool_of_shard(map, MAP_SHARD)->pool.code.n;
+    if (copy_count != map_pool_of_shard(before, MAP_SHARD)->pool.code.n)
+        fprintf(to, "puts the map on %u hosts", copy_count);
+    else
         fputs(before->time_ns == map->time_ns ? "restores the map" : "places shards anew", to);
 }
 

@@ -265,6 +265,14 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
         return;
     print_unready_pools(to, shards->map);
     print_pool_and_shards(to, next, own, is_verbose);
+    const struct pool *stronger = shards_find_stronger_than_map(shards);
+    if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code))
+        fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
+                stronger->name);
+    else if (stronger)
+        fprintf(to, "  warning: the map tolerates fewer failures than pool %s; it grows by itself %s\n", stronger->name,
+                shards->map->is_paused ? "after: areg-reconfig resume"
+                                       : "when its members and enough other hosts serve, with release 0.4.0 or later");
 }
 
 /* ---------------------------------------------------------------- rebalancing and capacity */

@@ -567,6 +567,76 @@ static void an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed(void
     calm_fini(&play.calm);
 }
 
+/* ---------------------------------------------------------------- the map's own tolerance */
+
+static void assert_map(struct play *play, unsigned copy_count, enum health health)
+{
+    static struct cluster_status status;
+    sim_pass(play->sim, 20 * SECOND);
+    status = (struct cluster_status){0};
+    assert_true(commands_status(play->sim, &status));
+    assert_int_equal(shards_find(&status.view.shards, MAP_SHARD)->current.code.n, copy_count);
+    assert_int_equal(status.health, health);
+    view_drop(&status.view);
+}
+
+static void a_map_from_an_outage_is_degraded_until_it_has_grown(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:5", .quota_bytes = 1 << 30});
+    calm_crash_host(&play.calm, 3);
+    calm_crash_host(&play.calm, 4);
+    run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
+    calm_start_host(&play.calm, 3);
+    calm_start_host(&play.calm, 4);
+    assert_map(&play, 3, HEALTH_DEGRADED);
+    calm_crash_host(&play.calm, 4);
+    run(&play, (struct sim_edit){.kind = EDIT_RESUME});
+    assert_map(&play, 4, HEALTH_DEGRADED);
+    calm_start_host(&play.calm, 4);
+    assert_map(&play, 5, HEALTH_GOOD);
+    const uint64_t serial = play.sim->maps.latest->serial;
+    calm_crash_host(&play.calm, 0);
+    calm_crash_host(&play.calm, 1);
+    assert_map(&play, 5, HEALTH_AT_RISK);
+    assert_int_equal(play.sim->maps.latest->serial, serial);
+    calm_fini(&play.calm);
+}
+
+static void the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage(void **state)
+{
+    (void)state;
+    for (unsigned removes = 0; removes <= 1; removes++) {
+        struct play play;
+        open_play(&play, (struct calm_options){.code = removes ? "repl:6" : "rs:7,3", .quota_bytes = 1 << 30});
+        calm_crash_host(&play.calm, 5);
+        run(&play, (struct sim_edit){.kind = EDIT_SET_CODE,
+                                     .pool = {.name = "default", .code = code_plain(removes ? 5 : 7, 1)}});
+        if (removes)
+            run(&play, (struct sim_edit){.kind = EDIT_REMOVE_HOST});
+        sim_pass(play.sim, 20 * SECOND);
+        assert_int_equal(map_pool_of_shard(play.sim->maps.latest, MAP_SHARD)->pool.code.n, removes ? 4 : 6);
+        calm_start_host(&play.calm, 5);
+        assert_map(&play, removes ? 5 : 7, HEALTH_GOOD);
+        calm_fini(&play.calm);
+    }
+}
+
+static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .host_count = 5, .quota_bytes = 1 << 30});
+    for (uint32_t i = 2; i < 5; i++)
+        run(&play, (struct sim_edit){.kind = EDIT_SET_RACK, .host_index = i, .number = 1});
+    assert_map(&play, 3, HEALTH_GOOD);
+    for (uint32_t i = 2; i < 5; i++)
+        calm_crash_host(&play.calm, i);
+    assert_map(&play, 3, HEALTH_AT_RISK);
+    calm_fini(&play.calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -582,6 +652,9 @@ int main(void)
         cmocka_unit_test(a_rescue_is_complete_although_the_rebalancer_has_shards_to_move),
         cmocka_unit_test(status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue),
         cmocka_unit_test(an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed),
+        cmocka_unit_test(a_map_from_an_outage_is_degraded_until_it_has_grown),
+        cmocka_unit_test(the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage),
+        cmocka_unit_test(the_map_tolerates_the_loss_of_a_rack_if_a_pool_does),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
