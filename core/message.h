@@ -263,10 +263,10 @@ struct scrub {
     bool reads_fragments; /* false: only compare the registers with the other members, and repair what is known */
 };
 
+/** One mark stands for the entry's own fragment and its handoffs. */
 struct mark {
     struct tag tag;
     bool is_damaged;
-    struct voters handoff; /* one position: that handoff is damaged; empty: the mark is for the host's own fragment */
 };
 
 struct hand_back {
@@ -274,10 +274,11 @@ struct hand_back {
     struct voters members; /* they list the tag */
 };
 
-/** The payload is the member's own fragment. */
+/** The payload is the fragment, and the entry has its checksum. */
 struct mend {
     struct entry entry;
-    bool is_complete; /* an operation with this tag has completed */
+    struct voters handoff; /* one position: the fragment is that handoff; empty: it is the member's own */
+    bool is_complete;      /* an operation with this tag has completed */
 };
 
 struct roll_call {

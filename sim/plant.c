@@ -391,6 +391,8 @@ static const struct plant_info plants[] = {
     [PLANT_HOLLOW_TOO_EARLY] = {"hollow-too-early",
                                 "a hollow handoff is stored before k members have their own fragments",
                                 .has_own_test = true},
+    [PLANT_HOLLOW_NOT_REPORTED] = {"hollow-not-reported", "a host does not report its hollow handoffs",
+                                   .needs_tolerance = true, .has_own_test = true},
     [PLANT_TRANSFER_WITHOUT_COVER] = {"transfer-without-cover", "a move ends with its quorum, without handoffs",
                                       .has_own_test = true},
     [PLANT_ADOPTS_A_HANDOFF] = {"adopts-a-handoff", "a host adopts a handoff in place of its own fragment",

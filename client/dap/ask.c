@@ -249,6 +249,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->donors = options->donors;
     ask->asks_all = options->asks_all;
     ask->is_for_repair = options->is_for_repair;
+    ask->preferred = options->preferred;
     ask->is_impatient = options->is_impatient;
     ask->is_forced = options->is_forced;
     ask->gone = options->gone;

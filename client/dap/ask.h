@@ -178,7 +178,8 @@ struct ask {
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */
-    bool is_for_repair;           /* see struct ask_options for these four */
+    bool is_for_repair;           /* see struct ask_options for these five */
+    struct tag preferred;
     bool is_impatient;
     bool is_forced;
     struct voters gone;
@@ -308,6 +309,7 @@ struct ask_options {
     bool asks_all;
     /* A get-data for a repair takes the oldest value that a read may return, since a newer one may never complete. */
     bool is_for_repair;
+    struct tag preferred; /* a repair takes the oldest such value from this tag up, if there is one */
     /* A get-data fails with AREG_ECORRUPT as soon as the members that serve have too few intact fragments. */
     bool is_impatient;
     /* All members but `gone` take the place of a quorum, and a get-data takes the newest value that it can decode. */

@@ -300,7 +300,7 @@ static int oldest_reachable(const struct ask *ask, struct tag floor)
  */
 static int repair_target_of(const struct ask *ask)
 {
-    struct tag confirmed = ask->floor;
+    struct tag confirmed = tag_max(ask->floor, ask->preferred);
     for (unsigned i = 0; i < ask->config->member_count; i++)
         confirmed = tag_max(confirmed, ask->members[i].confirmed);
     const int target = oldest_reachable(ask, confirmed);
@@ -675,7 +675,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
 /* No tag at or above T0 has enough fragments at present. */
 static void finish_without_target(struct ask *ask, uint64_t now_ns)
 {
-    if (ask->patience_ns > 0 && !ask->is_for_repair &&
+    if (ask->patience_ns > 0 && (!ask->is_for_repair || !tag_is_zero(ask->preferred)) &&
         ask_is_patient(ask, voters_all(ask->config->member_count), now_ns))
         return;
     if (PLANTED(PLANT_INITIAL_VALUE))

@@ -181,6 +181,8 @@ struct client_move {
     const struct rescue_order *order; /* MOVE, LIST by a worker: copied; NULL: the transfer is no rescue */
     struct registration registration; /* this host; a worker does not count its bytes as traffic */
     bool wants_fragment;              /* REBUILD: otherwise only the entry is found */
+    struct voters handoff;            /* REBUILD: the one position of that fragment; empty: the host's own */
+    struct tag preferred;             /* REBUILD: the result if a read may return it; zero: the oldest such tag */
 };
 
 /** For RECONFIGURE, JOIN and FINALIZE. */

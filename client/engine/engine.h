@@ -338,11 +338,11 @@ struct operation {
             struct listing_page *pages;
             struct voters near; /* the worker's own host */
         } list;
-        /* MOVE, REBUILD. */
-        struct {
+        struct {                  /* MOVE, REBUILD */
             bool is_listed;       /* MOVE: `carried` came with the page of keys, and the first attempt has not begun */
             bool needs_value;     /* MOVE: some member of the target gets its fragment neither from its disk, */
-            struct voters donors; /* nor from one of these members of the source */
+            struct voters donors; /* nor from one of these members of the source. REBUILD: the wanted position */
+            struct tag preferred; /* REBUILD: as in struct client_move */
             /* MOVE: the target is read if it has corrupt records (DUE), or has refused the value (FULL). */
             enum { TARGET_UNREAD, TARGET_DUE, TARGET_FULL, TARGET_READ } target_check;
             bool is_salvaging;          /* MOVE in a rescue: it reads the survivors */

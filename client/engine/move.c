@@ -78,8 +78,10 @@ static enum areg_error submit_rebuild(struct operation *operation, const struct 
 {
     operation->move.needs_value = op->move.wants_fragment;
     operation->move.worker = op->move.registration;
-    const bool is_member = config_member_index(&operation->source->config, &op->move.registration.host) >= 0;
-    return is_member || !op->move.wants_fragment ? AREG_OK : AREG_EINVAL;
+    operation->move.preferred = op->move.preferred;
+    const int own = config_member_index(&operation->source->config, &op->move.registration.host);
+    operation->move.donors = op->move.handoff.bits || own < 0 ? op->move.handoff : voters_only((unsigned)own);
+    return own >= 0 || !op->move.wants_fragment ? AREG_OK : AREG_EINVAL;
 }
 
 static enum areg_error submit_order(struct client *client, struct operation *operation,
@@ -215,12 +217,13 @@ static void ask_members(struct client *client, struct operation *operation, enum
     if (operation->kind == CLIENT_MOVE && !is_in_target)
         options.donors = operation->move.donors;
     options.is_for_repair = operation->kind == CLIENT_REBUILD;
+    options.preferred = options.is_for_repair ? operation->move.preferred : TAG_ZERO;
     const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
     if (own >= 0) /* Do not count on its fragment. */
         voters_add(&options.slow, (unsigned)own);
     const bool is_with_handoffs = options.is_for_repair && code_hands_off(options.config->code);
     if (is_with_handoffs && operation->move.needs_value) /* Another member may have that very fragment. */
-        options.donors = voters_only((unsigned)own);
+        options.donors = operation->move.donors;
     const bool wants_value = (operation->move.needs_value && !is_with_handoffs) || is_in_target;
     enum areg_error error;
     if (state == OP_REGISTERING)
@@ -231,8 +234,8 @@ static void ask_members(struct client *client, struct operation *operation, enum
         error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
     /* A rescue looks there before it gives a value up. After a restore, a quorum may have too few of its fragments. */
     const bool is_last_hope = is_in_target && operation->has_order;
-    if (state == OP_LISTING ? operation->list.hears_all
-                            : is_last_hope || (is_with_handoffs && !operation->move.needs_value))
+    const bool is_thorough = (is_with_handoffs && !operation->move.needs_value) || !tag_is_zero(options.preferred);
+    if (state == OP_LISTING ? operation->list.hears_all : is_last_hope || is_thorough)
         operation->ask.patience_ns = ASK_PATIENCE_NS;
     operation_enter_or_give_up(client, operation, state, error, now_ns);
 }

@@ -11,16 +11,17 @@ static enum areg_error make_fragment(const struct operation *operation, const st
                                      struct slice *fragment)
 {
     const struct config *config = &operation->view->config;
-    const unsigned own = (unsigned)config_member_index(config, &operation->move.worker.host);
+    struct voters wanted = operation->move.donors;
+    const unsigned position = voters_take_first(&wanted);
     /* A directory names all replicas, since they repair themselves, too. */
-    if (!voters_has(code_holders(config->code), own))
+    if (!voters_has(code_holders(config->code), position))
         return location_encode(code_holders(config->code), fragment);
     if (value->entry.value_bytes == 0)
         return AREG_OK;
-    if (!voters_has(value->present, own))
-        return codec_rebuild(operation->view->codec, value->fragments, value->present, value->entry.value_bytes, own,
-                             fragment);
-    *fragment = slice_ref(value->fragments[own]);
+    if (!voters_has(value->present, position))
+        return codec_rebuild(operation->view->codec, value->fragments, value->present, value->entry.value_bytes,
+                             position, fragment);
+    *fragment = slice_ref(value->fragments[position]);
     return AREG_OK;
 }
 

@@ -67,9 +67,15 @@ static struct voters set_aside(const struct voters cuts[MEMBER_COUNT_MAX], unsig
     }
 }
 
-static void note_lack(struct config_health *health, unsigned member_index, struct lack lack)
+/* A hollow handoff counts against the member whose fragment it stands for. Its holder has its own fragment. */
+static void note_lack(struct config_health *health, const struct config *config, unsigned member_index,
+                      struct lack lack)
 {
-    if (lack_is_open(lack))
+    if (code_hands_off(config->code))
+        health->flawed = voters_union(health->flawed, lack.hollow);
+    if (lack.damaged_count + lack.bad_record_count > 0 || (lack.is_unchecked && config->index >= lack.unchecked_index))
+        voters_add(&health->flawed, member_index);
+    if (lack.is_catching_up || lack.missing_count > 0)
         voters_add(&health->lacking, member_index);
     if (lack.bad_record_count > 0)
         voters_add(&health->silent, member_index);
@@ -91,7 +97,7 @@ static struct config_health judge_members(const struct evidence *evidence, const
             voters_add(&health.full, i);
         if (host_is_restored(host, config))
             voters_add(&health.restored, i);
-        note_lack(&health, i, lack_in_shard(host, config->shard));
+        note_lack(&health, config, i, lack_in_shard(host, config->shard));
         for (unsigned j = 0; j < i; j++)
             if (serving[j] &&
                 (host_misses(evidence->hosts, host, serving[j]) || host_misses(evidence->hosts, serving[j], host))) {
@@ -99,6 +105,8 @@ static struct config_health judge_members(const struct evidence *evidence, const
                 voters_add(&cuts[j], i);
             }
     }
+    health.flawed = voters_common(health.flawed, health.up);
+    health.lacking = voters_union(health.lacking, health.flawed);
     health.cut_off = set_aside(cuts, config->member_count);
     return health;
 }
@@ -128,7 +136,8 @@ static struct voters whole_holders(struct code code, struct config_health member
 
 /*
  * Lower the shard's figures to those of one configuration. A read may have to write its value back, so it counts on a
- * write quorum, too. Returns whether all members do their part.
+ * write quorum, too. A flawed member counts as failed: the value may be on no more members than its write needed, and
+ * the others may not have noticed that yet. Returns whether all members do their part.
  */
 static bool count_config(struct shard_health *health, struct code code, struct config_health members)
 {
@@ -136,7 +145,8 @@ static bool count_config(struct shard_health *health, struct code code, struct c
     const struct voters doubtful = voters_union(members.cut_off, members.silent);
     const int fragment_spare_count = (int)voters_count(whole_holders(code, members)) - code.k;
     health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
-    health->read_spare_count = least(health->read_spare_count, count_spare(code, members.up, doubtful));
+    health->read_spare_count =
+        least(health->read_spare_count, count_spare(code, members.up, voters_union(doubtful, members.flawed)));
     health->read_spare_count = least(health->read_spare_count, fragment_spare_count < 0 ? 0 : fragment_spare_count);
     health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
@@ -251,6 +261,8 @@ static enum shortage find_shortage(struct code code, struct config_health before
     if (loses_quorum(code, voters_minus(before.up, before.silent), voters_minus(after.up, after.silent)))
         return SHORTAGE_RECORDS;
     if (whole_count < voters_count(whole_holders(code, before)) && whole_count < code.k)
+        return SHORTAGE_FRAGMENTS;
+    if (loses_quorum(code, voters_minus(before.up, before.flawed), voters_minus(after.up, after.flawed)))
         return SHORTAGE_FRAGMENTS;
     return SHORTAGE_NONE;
 }

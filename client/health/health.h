@@ -33,6 +33,7 @@ struct config_health {
     struct voters full;     /* up, but with too little free space */
     struct voters cut_off;  /* up, and set aside so that all others reach each other */
     struct voters lacking;  /* up, and may lack a fragment of a value that is not known to be lost */
+    struct voters flawed;   /* of these, those on whose fragment, or handoff, a write may have counted in vain */
     struct voters silent;   /* of these, those that do not answer for some registers */
     struct voters losing;   /* up, and report lost values */
     struct voters restored; /* up, with a restored copy that no change has renewed yet */
@@ -63,7 +64,7 @@ enum shortage {
     SHORTAGE_ROOM,      /* a quorum of members that are not full */
     SHORTAGE_LINKS,     /* a quorum of members that reach each other */
     SHORTAGE_RECORDS,   /* a quorum of members that answer for all registers */
-    SHORTAGE_FRAGMENTS, /* k holders that lack nothing */
+    SHORTAGE_FRAGMENTS, /* k holders that lack nothing, or a quorum of members without flaws */
 };
 
 /**

@@ -12,9 +12,14 @@
 /* No host has more registers, and no sum of such counts overflows. */
 #define COUNT_MAX (UINT64_C(1) << 44)
 
+uint64_t lack_repairable_count(struct lack lack)
+{
+    return lack.missing_count + lack.hollow_count + lack.damaged_count;
+}
+
 uint64_t lack_count(struct lack lack)
 {
-    return lack.missing_count + lack.damaged_count + lack.bad_record_count;
+    return lack_repairable_count(lack) + lack.bad_record_count;
 }
 
 bool lack_is_open(struct lack lack)
@@ -28,6 +33,7 @@ void lack_add(struct lack *sum, struct lack more)
     sum->is_behind |= more.is_behind;
     sum->missing_count += more.missing_count;
     sum->missing_s = u64_max(sum->missing_s, more.missing_s);
+    sum->hollow_count += more.hollow_count;
     sum->damaged_count += more.damaged_count;
     sum->bad_record_count += more.bad_record_count;
     sum->lost_count += more.lost_count;
@@ -35,8 +41,9 @@ void lack_add(struct lack *sum, struct lack more)
 
 const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES])
 {
-    static const char *const names[] = {"damaged", "missing", "with a corrupt record", "lost"};
-    const uint64_t counts[] = {lack.damaged_count, lack.missing_count, lack.bad_record_count, lack.lost_count};
+    static const char *const names[] = {"damaged", "missing", "with a hollow handoff", "with a corrupt record", "lost"};
+    const uint64_t counts[] = {lack.damaged_count, lack.missing_count, lack.hollow_count, lack.bad_record_count,
+                               lack.lost_count};
     snprintf(text, LACK_TEXT_BYTES, "%s", lack_count(lack) + lack.lost_count > 0 ? "" : "nothing");
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++)
         if (counts[i] > 0)
@@ -73,6 +80,7 @@ static void read_count(const struct json_field *field, const char *name, uint64_
 static struct lack read_lack(const struct host_asked *host, const struct json_field *entry)
 {
     struct lack lack = {0};
+    uint64_t positions = 0;
     struct json_reader reader = json_reader_on(entry->text, entry->text_bytes);
     for (struct json_field field; json_next(&reader, &field);) {
         lack.is_catching_up |= json_name_is(&field, "is_catching_up") && field.kind == JSON_TRUE;
@@ -81,7 +89,12 @@ static struct lack read_lack(const struct host_asked *host, const struct json_fi
         read_count(&field, "damaged", &lack.damaged_count);
         read_count(&field, "bad_records", &lack.bad_record_count);
         read_count(&field, "lost", &lack.lost_count);
+        read_count(&field, "hollow", &lack.hollow_count);
+        read_count(&field, "hollow_positions", &positions);
+        read_count(&field, "unchecked_from", &lack.unchecked_index);
+        lack.is_unchecked |= json_name_is(&field, "unchecked_from");
     }
+    lack.hollow.bits = (uint32_t)positions;
     if (lack.missing_s < MISSING_S_MIN && !lack.is_catching_up && !host->facts.has_repaired) {
         lack.is_behind = lack.missing_count > 0;
         lack.missing_count = 0;

@@ -4,7 +4,7 @@
 
 #include "client/health/hosts.h"
 
-/* A host usually fetches a write that it has missed at once, so only an older gap is a fault. */
+/* Each code allows for members that miss a write, and they usually fetch it at once. Only an older gap is a fault. */
 enum { MISSING_S_MIN = 60 };
 
 /* Stands for the shards that did not fit into a host's status. */
@@ -16,11 +16,18 @@ struct lack {
     bool is_behind;            /* some are missing that do not count yet */
     uint64_t missing_count;    /* 0 until they count: see MISSING_S_MIN */
     uint64_t missing_s;        /* for how long the host has known of missing ones */
+    uint64_t hollow_count;     /* with a handoff that the host has had no room for */
     uint64_t damaged_count;    /* not rebuilt yet */
     uint64_t bad_record_count; /* the host does not answer for these, and cannot rebuild them by itself */
     uint64_t lost_count;       /* the members that are up have too few intact fragments of these */
+    /* Only of one shard: lack_add() leaves these out. */
+    struct voters hollow;     /* the positions of the hollow handoffs */
+    bool is_unchecked;        /* the host has yet to count its damaged fragments and hollow handoffs, */
+    uint64_t unchecked_index; /* in configurations from this index on */
 };
 
+/** The registers that the host repairs by itself. */
+uint64_t lack_repairable_count(struct lack lack);
 /** The registers that lack a fragment, and are not known to be lost. */
 uint64_t lack_count(struct lack lack);
 /** Whether the host lacks, or may lack, a fragment of a value that is not known to be lost. */

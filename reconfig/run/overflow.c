@@ -14,7 +14,8 @@ static const struct backoff look_backoff = {.first_ns = 5 * MS, .max_ns = 250 * 
 struct audit {
     struct admin *admin;
     const struct shards *shards;
-    struct voters *receivers; /* for each shard, among its current members */
+    struct voters *receivers;                        /* for each shard, among its current members */
+    bool may_have_handoffs[MAP_SHARD_COUNT_MAX + 1]; /* for each shard: any member may have received some */
     unsigned host_count;
     struct host_asked hosts[HOST_COUNT_MAX];
     struct scrub_run repairs[HOST_COUNT_MAX];
@@ -39,6 +40,12 @@ static struct voters receivers_of(const struct config *before, const struct conf
     return is_rebuild ? code_holders(after->code) : receivers;
 }
 
+static void set_receivers(struct audit *audit, const struct shard *shard, struct voters receivers)
+{
+    audit->receivers[shard - audit->shards->at] = receivers;
+    audit->may_have_handoffs[shard - audit->shards->at] = !shard->error && code_hands_off(shard->current.code);
+}
+
 static void find_receivers(struct audit *audit, const struct runs *runs)
 {
     const struct shards *shards = audit->shards;
@@ -46,17 +53,18 @@ static void find_receivers(struct audit *audit, const struct runs *runs)
     for (const struct shard *shard = shards->at; runs->completes_all && shard < shards->at + shards->count; shard++)
         if (shard->has_current && shard->current.index > 0 &&
             (!selected || selected->shard_first == shard->pool->shard_first))
-            audit->receivers[shard - shards->at] = code_holders(shard->current.code);
+            set_receivers(audit, shard, code_holders(shard->current.code));
     for (const struct run *run = runs->at; !runs->completes_all && run < runs->at + runs->count; run++)
         if (run->shard->has_current && run->shard->current.index != run->before.index)
-            audit->receivers[run->shard - shards->at] = receivers_of(&run->before, &run->shard->current);
+            set_receivers(audit, run->shard, receivers_of(&run->before, &run->shard->current));
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         struct voters *receivers = &audit->receivers[shard - shards->at];
         if (shard->error || shard->shard == MAP_SHARD) /* Full hosts store the map, too. */
             *receivers = (struct voters){0};
         for (unsigned i = 0; i < shard->current.member_count && audit->host_count < HOST_COUNT_MAX; i++) {
             const struct member *member = &shard->current.members[i];
-            if (voters_has(*receivers, i) && !hosts_find(audit->hosts, audit->host_count, &member->id))
+            if ((voters_has(*receivers, i) || audit->may_have_handoffs[shard - shards->at]) &&
+                !hosts_find(audit->hosts, audit->host_count, &member->id))
                 audit->hosts[audit->host_count++] = host_query(&member->id, member->address, DIRECT_USUAL);
         }
     }
@@ -65,6 +73,8 @@ static void find_receivers(struct audit *audit, const struct runs *runs)
 struct receipt {
     bool is_full;
     bool lacks_fragments;
+    bool has_hollow;
+    bool is_receiver;
 };
 
 static struct receipt receipt_of(const struct audit *audit, const struct host_asked *host)
@@ -72,9 +82,12 @@ static struct receipt receipt_of(const struct audit *audit, const struct host_as
     struct receipt receipt = {0};
     for (const struct shard *shard = audit->shards->at; shard < audit->shards->at + audit->shards->count; shard++) {
         const int position = config_member_index(&shard->current, &host->id);
+        if (position >= 0 && audit->may_have_handoffs[shard - audit->shards->at])
+            receipt.has_hollow |= lack_in_shard(host, shard->shard).hollow_count > 0;
         if (position < 0 || !voters_has(audit->receivers[shard - audit->shards->at], (unsigned)position))
             continue;
         const struct lack lack = lack_in_shard(host, shard->shard);
+        receipt.is_receiver = true;
         receipt.is_full |= health_is_full(shard->current.code, (unsigned)position, host);
         receipt.lacks_fragments |= lack.is_behind || lack.missing_count > 0;
     }
@@ -118,7 +131,9 @@ static bool repair_doubtful(struct audit *audit)
 {
     unsigned count = 0;
     for (const struct host_asked *host = audit->hosts; host < audit->hosts + audit->host_count; host++) {
-        if (host_is_there(host) && (receipt_of(audit, host).is_full || host->status.refused_count.value > 0))
+        const struct receipt receipt = receipt_of(audit, host);
+        const bool has_refused = receipt.is_receiver && host->status.refused_count.value > 0;
+        if (host_is_there(host) && (receipt.is_full || receipt.has_hollow || has_refused))
             audit->repairs[count++] =
                 scrub_run_begin(host, MEMBER_UP, (struct scrub){0}, port_now_ns(audit->admin->inquiry->port));
     }
@@ -158,7 +173,7 @@ static enum exit_code judge(const struct audit *audit)
 {
     bool has_overflow = false;
     for (const struct host_asked *host = audit->hosts; host < audit->hosts + audit->host_count; host++)
-        has_overflow |= has_overflowed(audit, host);
+        has_overflow |= has_overflowed(audit, host) || receipt_of(audit, host).has_hollow;
     if (!has_overflow)
         return EXIT_CODE_OK;
     struct cluster_view view;
@@ -167,6 +182,11 @@ static enum exit_code judge(const struct audit *audit)
     for (const struct host_asked *host = audit->hosts; host < audit->hosts + audit->host_count; host++)
         if (has_overflowed(audit, host))
             warn_of_host(audit->admin, &view, &host->id);
+        else if (receipt_of(audit, host).has_hollow)
+            admin_warn(audit->admin,
+                       "%s had no room for handoffs, so fewer hosts may fail (no data is lost); give it more space "
+                       "(storage.quota, disk), or let the members that are full or down catch up",
+                       host->id.text);
     const enum health health = has_view ? findings_worst_health(&view) : HEALTH_GOOD;
     view_drop(&view);
     return health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);

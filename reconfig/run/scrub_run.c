@@ -112,7 +112,7 @@ static void end_round(struct scrub_run *run, const struct host_asked *host)
     struct host_asked repaired = *host;
     repaired.facts.has_repaired = true;
     const struct lack lack = lack_in_all(&repaired);
-    const uint64_t left_count = lack.damaged_count + lack.missing_count;
+    const uint64_t left_count = lack_repairable_count(lack);
     run->state = left_count > 0 && left_count < run->left_count ? SCRUB_ASKING : SCRUB_FINISHED;
     run->request.reads_fragments = false;
     run->left_count = left_count;

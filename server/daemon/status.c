@@ -94,6 +94,12 @@ static const char *print_lacks(struct status_texts *texts, const struct task_sta
         json_uint(&json, "damaged", lacks->counts[LACK_DAMAGED]);
         json_uint(&json, "lost", lacks->counts[LACK_LOST]);
         json_uint(&json, "bad_records", lacks->counts[LACK_BAD_RECORD]);
+        if (lacks->hollow.bits) {
+            json_uint(&json, "hollow", lacks->counts[LACK_HOLLOW]);
+            json_uint(&json, "hollow_positions", lacks->hollow.bits);
+        }
+        if (lacks->is_unchecked)
+            json_uint(&json, "unchecked_from", lacks->unchecked_index);
         json_end_object(&json);
     }
     json_end_object(&json);
@@ -104,8 +110,11 @@ static const char *print_lacks(struct status_texts *texts, const struct task_sta
 static const char *print_examples(struct status_texts *texts, const struct map_pool *pool, uint32_t shard,
                                   const struct examples *examples)
 {
-    static const char *const STATES[] = {
-        [LACK_MISSING] = "missing", [LACK_DAMAGED] = "damaged", [LACK_BAD_RECORD] = "bad_record", [LACK_LOST] = "lost"};
+    static const char *const STATES[] = {[LACK_MISSING] = "missing",
+                                         [LACK_HOLLOW] = "hollow",
+                                         [LACK_DAMAGED] = "damaged",
+                                         [LACK_BAD_RECORD] = "bad_record",
+                                         [LACK_LOST] = "lost"};
     enum { LIST_BYTES_MAX = 3 * AREG_KEY_BYTES_MAX };
     struct slice key;
     struct json_writer json = status_begin_json(texts);

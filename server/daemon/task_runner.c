@@ -80,8 +80,10 @@ void task_runner_ask(struct task_runner *runner, enum task_id id)
 static void show_catching_up(struct task_status *status)
 {
     status->shard_count = status->named_count + 1;
-    for (unsigned i = 0; i < status->shard_count; i++)
-        status->shards[i].is_catching_up = true;
+    for (unsigned i = 0; i < status->shard_count; i++) {
+        status->shards[i].is_catching_up = status->shards[i].is_unchecked = true;
+        status->shards[i].unchecked_index = 0;
+    }
 }
 
 void task_runner_status(struct task_runner *runner, struct task_status *status)

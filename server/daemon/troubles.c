@@ -112,6 +112,11 @@ static const char *print_examples(const struct lacks *lacks, enum lack_kind lack
     return to;
 }
 
+static uint64_t count_unbuilt(const uint64_t counts[LACK_COUNT])
+{
+    return counts[LACK_MISSING] + counts[LACK_HOLLOW] + counts[LACK_DAMAGED];
+}
+
 static void tell_lacks(const struct troubles *troubles, const struct host_id *self, const struct mender_news *news)
 {
     const uint64_t *counts = news->lacks.counts;
@@ -128,11 +133,11 @@ static void tell_lacks(const struct troubles *troubles, const struct host_id *se
                   "%s. Check the disk. If the shard has a quorum, run: areg-reconfig apply replace %s %s",
                   news->shard, counts[LACK_BAD_RECORD], print_examples(&news->lacks, LACK_BAD_RECORD, keys), self->text,
                   self->text);
-    if (counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0)
+    if (count_unbuilt(counts) > 0)
         log_write(troubles->log, LOG_WARN,
                   "shard %" PRIu32 ": fragments that could not be rebuilt yet: %" PRIu64
                   ". This host has no room, or too few members answer; it keeps trying",
-                  news->shard, counts[LACK_MISSING] + counts[LACK_DAMAGED]);
+                  news->shard, count_unbuilt(counts));
 }
 
 void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const struct host_id *self,
@@ -141,8 +146,7 @@ void troubles_note_repairs(struct troubles *troubles, uint64_t now_ns, const str
     uint64_t hidden_count;
     const uint64_t *counts = news->lacks.counts;
     /* A full host lacks more with every write, which is no news. */
-    const uint64_t subject[] = {news->shard, counts[LACK_LOST], counts[LACK_BAD_RECORD],
-                                counts[LACK_MISSING] + counts[LACK_DAMAGED] > 0};
+    const uint64_t subject[] = {news->shard, counts[LACK_LOST], counts[LACK_BAD_RECORD], count_unbuilt(counts) > 0};
     const bool lacks_any = subject[1] || subject[2] || subject[3];
     if (lacks_any && news->has_changed &&
         log_limit_take(&troubles->lacks, now_ns, slice_borrow(subject, sizeof subject), &hidden_count))

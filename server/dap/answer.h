@@ -28,6 +28,7 @@ struct answer_effect {
     bool is_stale;         /* nothing was stored: the tag is already listed or trimmed */
     bool is_refused;       /* nothing was stored: there is no room */
     bool is_missed;        /* sweep: the confirmed tag is newer than all that this member has had */
+    struct voters hollow;  /* the positions of the handoffs that have become hollow */
     unsigned trim_count;   /* entries dropped */
     unsigned forced_count; /* of these, at or above `confirmed` */
     struct tag superseded; /* put_data: the confirmed tag, if the new entry is below it (for the sweep); else zero */

@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "core/handoffs.h"
 #include "core/plant.h"
+#include "server/dap/config.h"
 #include "server/dap/list.h"
 
 static struct slice take_front(struct slice *rest, size_t bytes)
@@ -40,23 +41,33 @@ bool handoff_cut(const struct seat *seat, const struct request *put, struct put_
     return checksum == handoffs->checksum;
 }
 
-/* The positions that the entry lacks, or has only hollow. */
-static struct voters find_missing(const struct stored_register *list, const struct put_data *put)
+/* ---------------------------------------------------------------- rows */
+
+/* The positions whose handoffs have their bytes. */
+static struct voters filled_of(const struct stored_register *list, struct tag tag)
 {
-    struct voters missing = put->handoffs.positions;
+    struct voters filled = {0};
     for (const struct stored_entry *row = list->handoffs; row < list->handoffs + list->handoff_count; row++)
-        if (tag_equal(row->entry.tag, put->entry.tag))
-            missing = voters_minus(missing, row->handoffs);
-    return missing;
+        if (tag_equal(row->entry.tag, tag))
+            filled = voters_union(filled, row->handoffs);
+    return filled;
 }
 
-static bool has_room(const struct seat *seat, enum handoff_cause cause, uint64_t bytes)
+struct voters handoff_hollow_of(const struct stored_register *held, const struct stored_entry *stored)
 {
-    return store_has_room(seat->txn, bytes) || (cause != HANDOFF_OF_MOVE && store_has_disk_room(seat->txn, bytes));
+    return voters_minus(stored->handoffs, filled_of(held, stored->entry.tag));
+}
+
+static struct stored_entry row_for(struct tag tag, struct voters position, struct slice fragment, uint32_t checksum)
+{
+    return (struct stored_entry){.entry = {.tag = tag, .fragment_checksum = checksum},
+                                 .fragment_bytes = (uint32_t)fragment.bytes,
+                                 .handoffs = position,
+                                 .payload = fragment};
 }
 
 /* Make a handoff of the smallest tag hollow, but none of the confirmed tag or of `kept`. */
-static void give_up_row(struct stored_register *list, struct tag kept)
+static void give_up_row(struct stored_register *list, struct tag kept, struct answer_effect *effect)
 {
     struct stored_entry *smallest = NULL;
     for (struct stored_entry *row = list->handoffs; row < list->handoffs + list->handoff_count; row++)
@@ -64,26 +75,70 @@ static void give_up_row(struct stored_register *list, struct tag kept)
             (!smallest || tag_compare(row->entry.tag, smallest->entry.tag) < 0))
             smallest = row;
     CHECK(smallest);
+    if (tag_compare(smallest->entry.tag, list->confirmed) > 0)
+        effect->hollow = voters_union(effect->hollow, smallest->handoffs);
     *smallest = list->handoffs[--list->handoff_count];
 }
 
-static void add_rows(struct stored_register *list, struct tag tag, struct voters positions,
-                     const struct put_fragments *fragments)
+static void add_row(struct stored_register *list, const struct stored_entry *row, struct answer_effect *effect)
 {
-    while (list->handoff_count + voters_count(positions) > HANDOFF_COUNT_MAX)
-        give_up_row(list, tag);
-    while (positions.bits) {
-        const unsigned position = voters_take_first(&positions);
-        list->handoffs[list->handoff_count++] =
-            (struct stored_entry){.entry = {.tag = tag, .fragment_checksum = fragments->checksums[position]},
-                                  .fragment_bytes = (uint32_t)fragments->handoffs[position].bytes,
-                                  .handoffs = voters_only(position),
-                                  .payload = fragments->handoffs[position]};
+    if (list->handoff_count == HANDOFF_COUNT_MAX)
+        give_up_row(list, row->entry.tag, effect);
+    list->handoffs[list->handoff_count++] = *row;
+}
+
+/* A handoff that the host has in the predecessor needs no room within the quota: that one goes when the change ends. */
+static bool can_keep(const struct seat *seat, const struct stored_entry *row)
+{
+    return row->shared_place != 0 || store_has_disk_room(seat->txn, row->fragment_bytes);
+}
+
+/* ---------------------------------------------------------------- put-data */
+
+static bool is_pending(const struct seat *seat)
+{
+    struct link final;
+    struct config config;
+    return seat->config->index > 0 && config_final_get(seat->txn, seat->config->shard, &final) == AREG_OK &&
+           (config_decode(final.descriptor, &config) != AREG_OK || config.index < seat->config->index);
+}
+
+/* During a change, each read writes back. So readers would otherwise bring all that the transfer must not. */
+static bool has_room(const struct seat *seat, enum handoff_cause cause, uint64_t bytes)
+{
+    if (store_has_room(seat->txn, bytes))
+        return true;
+    const bool is_of_change = cause == HANDOFF_OF_MOVE || (cause == HANDOFF_OF_WRITE_BACK && is_pending(seat));
+    return !is_of_change && store_has_disk_room(seat->txn, bytes);
+}
+
+/* Returns the positions that have found no room. */
+static struct voters add_rows(const struct seat *seat, const struct request *put, const struct put_fragments *fragments,
+                              struct stored_register *list, struct answer_effect *effect)
+{
+    const struct tag tag = put->put_data.entry.tag;
+    const enum handoff_cause cause = put->put_data.handoffs.cause;
+    struct voters refused = {0};
+    uint64_t added_bytes = 0;
+    for (struct voters left = voters_minus(put->put_data.handoffs.positions, filled_of(list, tag)); left.bits;) {
+        const unsigned position = voters_take_first(&left);
+        struct stored_entry row =
+            row_for(tag, voters_only(position), fragments->handoffs[position], fragments->checksums[position]);
+        const struct former_copy former =
+            cause == HANDOFF_OF_WRITE ? (struct former_copy){0}
+                                      : list_find_former(seat, put->key, row.payload, row.entry.fragment_checksum);
+        row.shared_place = former.shared_place;
+        added_bytes += row.shared_place ? 0 : row.fragment_bytes;
+        if (former.is_there ? can_keep(seat, &row) : has_room(seat, cause, added_bytes))
+            add_row(list, &row, effect);
+        else
+            voters_add(&refused, position);
     }
+    return refused;
 }
 
 enum areg_error handoff_put(const struct seat *seat, const struct request *put, const struct put_fragments *fragments,
-                            struct reply *reply, const struct answer_effect *effect)
+                            struct reply *reply, struct answer_effect *effect)
 {
     const struct put_handoffs *handoffs = &put->put_data.handoffs;
     const struct entry *entry = &put->put_data.entry;
@@ -103,19 +158,63 @@ enum areg_error handoff_put(const struct seat *seat, const struct request *put, 
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
-    const struct voters missing = find_missing(&list, &put->put_data);
     reply->handoffs = stored->handoffs;
-    if (missing.bits == 0)
+    if (voters_minus(handoffs->positions, filled_of(&list, entry->tag)).bits == 0)
         return AREG_OK;
-    const bool fits = has_room(seat, handoffs->cause, (uint64_t)voters_count(missing) * stored->fragment_bytes);
-    if (!fits && handoffs->cause == HANDOFF_OF_WRITE) {
+    const struct voters refused = add_rows(seat, put, fragments, &list, effect);
+    if (refused.bits && handoffs->cause == HANDOFF_OF_WRITE) {
         reply->status = handoffs->lacks_own ? REPLY_FULL : REPLY_OK;
+        effect->hollow = (struct voters){0};
         return AREG_OK;
     }
-    reply->handoffs = stored->handoffs = voters_union(stored->handoffs, missing);
+    effect->hollow = voters_union(effect->hollow, voters_minus(refused, stored->handoffs));
+    reply->handoffs = stored->handoffs = voters_union(stored->handoffs, handoffs->positions);
     if (PLANTED(PLANT_HANDOFF_NOT_STORED) && handoffs->lacks_own)
         return AREG_OK;
-    if (fits)
-        add_rows(&list, entry->tag, missing, fragments);
     return store_register_put(seat->txn, seat->slot, put->key, &list);
+}
+
+/* ---------------------------------------------------------------- adoption and repair */
+
+enum areg_error handoff_adopt(const struct seat *seat, struct slice key, const struct stored_entry *row,
+                              struct answer_effect *effect)
+{
+    struct stored_register list;
+    const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &list);
+    if (error != AREG_OK)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    struct stored_entry *stored = list_find(&list, row->entry.tag);
+    if (!stored || stored->fragment_bytes != row->fragment_bytes ||
+        store_handoff_find(&list, row->entry.tag, row->handoffs) || !can_keep(seat, row))
+        return AREG_OK;
+    stored->handoffs = voters_union(stored->handoffs, row->handoffs);
+    add_row(&list, row, effect);
+    return store_register_put(seat->txn, seat->slot, key, &list);
+}
+
+/* Other tags would take each other's rows for ever. */
+bool handoff_can_fill(struct store_txn *txn, const struct stored_register *held, const struct stored_entry *stored)
+{
+    return (held->handoff_count < HANDOFF_COUNT_MAX || tag_equal(stored->entry.tag, held->confirmed)) &&
+           store_has_room(txn, stored->fragment_bytes);
+}
+
+enum areg_error handoff_mend(const struct seat *seat, const struct request *note, struct stored_register *held,
+                             struct answer_effect *effect)
+{
+    const struct mend *mend = &note->mend;
+    const struct stored_entry *stored = list_find(held, mend->entry.tag);
+    if (!stored || !voters_common(stored->handoffs, mend->handoff).bits ||
+        stored->entry.value_digest != mend->entry.value_digest || stored->fragment_bytes != note->payload.bytes)
+        return AREG_OK;
+    const struct stored_entry row =
+        row_for(mend->entry.tag, mend->handoff, note->payload, mend->entry.fragment_checksum);
+    const struct stored_entry *damaged = store_handoff_find(held, mend->entry.tag, mend->handoff);
+    if (damaged)
+        held->handoffs[damaged - held->handoffs] = row;
+    else if (handoff_can_fill(seat->txn, held, stored))
+        add_row(held, &row, effect);
+    else
+        return AREG_OK;
+    return store_register_put(seat->txn, seat->slot, note->key, held);
 }

@@ -1,4 +1,4 @@
-/* Stores the handoffs that come with a put-data (docs/internals/protocol.md, "Handoffs"). */
+/* Stores the handoffs of a put-data, an adoption or a repair (docs/internals/protocol.md, "Handoffs"). */
 #ifndef SERVER_DAP_HANDOFF_H
 #define SERVER_DAP_HANDOFF_H
 
@@ -18,6 +18,20 @@ bool handoff_cut(const struct seat *seat, const struct request *put, struct put_
  * lacks that fragment, the status may become FULL, or INVALID because the entry is not there.
  */
 enum areg_error handoff_put(const struct seat *seat, const struct request *put, const struct put_fragments *fragments,
-                            struct reply *reply, const struct answer_effect *effect) MUST_USE;
+                            struct reply *reply, struct answer_effect *effect) MUST_USE;
+
+/** The positions of an entry whose handoffs are hollow. */
+struct voters handoff_hollow_of(const struct stored_register *held, const struct stored_entry *stored);
+/** Whether one hollow handoff of this entry can be filled now. */
+bool handoff_can_fill(struct store_txn *txn, const struct stored_register *held, const struct stored_entry *stored);
+/** Store the fragment of a MEND in place of a hollow or damaged handoff. Without room, nothing changes. */
+enum areg_error handoff_mend(const struct seat *seat, const struct request *note, struct stored_register *held,
+                             struct answer_effect *effect) MUST_USE;
+/**
+ * After an ADOPT: give its entry one row of the predecessor's register. `row` has the fragment as its payload, and
+ * the place to share, if there is one. Without room on the disk, nothing changes.
+ */
+enum areg_error handoff_adopt(const struct seat *seat, struct slice key, const struct stored_entry *row,
+                              struct answer_effect *effect) MUST_USE;
 
 #endif

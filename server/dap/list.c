@@ -65,12 +65,17 @@ static enum areg_error attach(const struct seat *seat, const struct stored_regis
     return AREG_OK;
 }
 
-/* A damaged handoff is left out like a hollow one. */
+/* A damaged handoff is left out like a hollow one. In such a reply, clients ignore the flag: it is for the host. */
 static enum areg_error attach_handoff(const struct seat *seat, const struct stored_register *found, struct tag tag,
                                       struct data_reply *reply, struct slice *payload)
 {
     const struct stored_entry *row = store_handoff_find(found, tag, reply->handoff);
-    const enum areg_error error = row ? store_fragment_get(seat->txn, row, payload) : AREG_ECORRUPT;
+    if (!row)
+        return AREG_OK;
+    const enum areg_error error = store_fragment_get(seat->txn, row, payload);
+    for (unsigned i = 0; error == AREG_ECORRUPT && i < reply->entry_count; i++)
+        if (tag_equal(reply->entries[i].tag, tag))
+            reply->entries[i].flags |= ENTRY_DAMAGED;
     if (error != AREG_OK)
         return error == AREG_ECORRUPT ? AREG_OK : error;
     reply->has_fragment = true;
@@ -175,19 +180,29 @@ static bool find_in_predecessor(const struct seat *seat, struct slice key, struc
     return true;
 }
 
-/* Whether the host has this code in the predecessor, too. Its use of space then grows only until the change ends. */
+/* Whether the host has the same fragments in the predecessor. What it copies from there is freed when the change ends.
+ */
 static bool is_compacting(const struct seat *seat)
 {
     uint32_t slot;
     struct link link;
     struct slice descriptor;
     struct config parent;
-    return seat->config->kind >= POOL_TRANSACTIONAL &&
-           store_config_find(seat->txn, seat->config->parent, &slot) == AREG_OK &&
-           store_link_get(seat->txn, slot, &link) == AREG_OK && link.status == LINK_PENDING &&
-           store_config_next(seat->txn, &slot, &descriptor) == AREG_OK &&
-           config_decode(descriptor, &parent) == AREG_OK && parent.code.k == seat->config->code.k &&
-           config_member_index(&parent, &seat->config->members[seat->member_index].id) >= 0;
+    if (seat->config->kind < POOL_TRANSACTIONAL ||
+        store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
+        store_link_get(seat->txn, slot, &link) != AREG_OK || link.status != LINK_PENDING ||
+        store_config_next(seat->txn, &slot, &descriptor) != AREG_OK || config_decode(descriptor, &parent) != AREG_OK)
+        return false;
+    const int before = config_member_index(&parent, &seat->config->members[seat->member_index].id);
+    return before >= 0 && code_same_fragment(parent.code, (unsigned)before, seat->config->code, seat->member_index);
+}
+
+static bool has_as_large(const struct stored_register *held, uint64_t fragment_bytes)
+{
+    for (unsigned i = 0; i < held->entry_count; i++)
+        if (held->entries[i].fragment_bytes >= fragment_bytes)
+            return true;
+    return false;
 }
 
 bool list_expects_compaction(const struct seat *seat, uint64_t kept_count)
@@ -212,11 +227,13 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
         return STORE_ROOM_TO_REPLACE;
     if (room >= STORE_ROOM_TO_REPLACE || seat->config->kind == POOL_PLAIN)
         return room;
-    /* The transfer puts the predecessor's versions. Only a compaction may exceed quota and reserve for them. */
+    /* The transfer puts the predecessor's versions. Only a compaction may exceed quota and reserve, and only for those
+     * that the host has: a full member may have missed any amount. */
     const bool has_former = find_in_predecessor(seat, key, &former);
-    if (tag_compare(version, tag_max(has_former ? list_newest(&former) : TAG_ZERO, config_floor(seat->config))) <= 0)
-        return is_compacting(seat) && store_has_room_to_compact(seat->txn, fragment_bytes) ? STORE_ROOM_TO_REPLACE
-                                                                                           : room;
+    if (tag_compare(version, tag_max(has_former ? list_newest(&former) : TAG_ZERO, config_floor(seat->config))) <= 0) {
+        const bool is_copy = has_former && has_as_large(&former, fragment_bytes) && is_compacting(seat);
+        return is_copy && store_has_room_to_compact(seat->txn, fragment_bytes) ? STORE_ROOM_TO_REPLACE : room;
+    }
     /* A write that was admitted must not wait for a whole compaction, which would make its outcome unknown. Many are
      * admitted against the same free space, so this holds only for small ones. */
     if (fragment_bytes <= FRAGMENT_INLINE_BYTES_MAX &&
@@ -228,35 +245,44 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     return store_room_for(seat->txn, &former, fragment_bytes) == STORE_ROOM_TO_REPLACE ? STORE_ROOM_TO_REPLACE : room;
 }
 
+uint64_t list_share_of(struct stored_register *held, const struct stored_entry *fragment)
+{
+    const struct stored_entry *stored = list_find(held, fragment->entry.tag);
+    return stored && !(stored->entry.flags & ENTRY_DAMAGED) ? store_share_of(fragment) : 0;
+}
+
 /* The stored fragment is read and compared: sharing a damaged one would count as a put of an intact one. */
-static uint64_t find_share(const struct seat *seat, struct slice key, const struct entry *entry, struct slice fragment)
+struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment, uint32_t checksum)
 {
     uint32_t slot;
     struct stored_register former;
-    if (fragment.bytes <= FRAGMENT_INLINE_BYTES_MAX || seat->config->index == 0 ||
-        store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
+    if (seat->config->index == 0 || store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
         store_register_get(seat->txn, slot, key, &former) != AREG_OK)
-        return 0;
-    for (const struct stored_entry *stored = former.entries; stored < former.entries + former.entry_count; stored++) {
+        return (struct former_copy){0};
+    for (uint32_t i = 0; i < store_fragment_count(&former); i++) {
+        const struct stored_entry *stored = store_fragment_at(&former, i);
         struct slice held;
-        if (stored->entry.fragment_checksum != entry->fragment_checksum || stored->fragment_bytes != fragment.bytes ||
+        if (stored->entry.fragment_checksum != checksum || stored->fragment_bytes != fragment.bytes ||
             store_fragment_get(seat->txn, stored, &held) != AREG_OK)
             continue;
         const bool is_same = slice_equal(held, fragment);
         slice_unref(&held);
         if (is_same)
-            return store_share_of(stored);
+            return (struct former_copy){.is_there = true, .shared_place = list_share_of(&former, stored)};
     }
-    return 0;
+    return (struct former_copy){0};
 }
 
 struct stored_entry list_entry_for(const struct seat *seat, struct slice key, const struct entry *entry,
                                    struct slice fragment)
 {
+    uint64_t shared_place = seat->shared_place;
+    if (shared_place == 0 && fragment.bytes > FRAGMENT_INLINE_BYTES_MAX)
+        shared_place = list_find_former(seat, key, fragment, entry->fragment_checksum).shared_place;
     return (struct stored_entry){
         .entry = *entry,
         .fragment_bytes = (uint32_t)fragment.bytes,
-        .shared_place = seat->shared_place ? seat->shared_place : find_share(seat, key, entry, fragment),
+        .shared_place = shared_place,
         .payload = fragment,
     };
 }

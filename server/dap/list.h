@@ -25,6 +25,16 @@ bool list_fragment_fits(const struct seat *seat, const struct entry *entry, stru
  */
 enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
                                       struct tag version, uint64_t fragment_bytes);
+/** Where this host has some bytes in the predecessor. */
+struct former_copy {
+    bool is_there;
+    uint64_t shared_place; /* 0: they cannot be shared */
+};
+/** Look for an intact copy of a fragment among the register's own fragments and handoffs there. */
+struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment,
+                                    uint32_t checksum);
+/** store_share_of() any fragment of the register. An entry's mark stands for its handoffs, too. */
+uint64_t list_share_of(struct stored_register *held, const struct stored_entry *fragment);
 /**
  * The new entry for a put-data. It shares a large fragment that this host stores for the predecessor, so a value that a
  * client or a worker sends during a change takes no second place.

@@ -4,6 +4,8 @@
 #include "core/plant.h"
 #include "core/rescue.h"
 #include "server/dap/claim.h"
+#include "server/dap/handoff.h"
+#include "server/dap/list.h"
 
 _Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
@@ -112,8 +114,12 @@ static enum areg_error read_fragment(const struct seat *seat, const struct store
 {
     const enum areg_error error = store_fragment_get(seat->txn, stored, fragment);
     *is_intact = error == AREG_OK;
-    effect->damaged_count += error == AREG_ECORRUPT;
-    return error == AREG_ECORRUPT ? AREG_OK : error;
+    if (error != AREG_ECORRUPT)
+        return error;
+    effect->damaged_count++;
+    effect->damaged = stored->entry.tag;
+    effect->damaged_slot = seat->slot;
+    return AREG_OK;
 }
 
 static bool has_same_fragments(const struct seat *seat, const struct seat *parent)
@@ -175,6 +181,39 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
     return error;
 }
 
+/* The predecessor's register is read anew for each position, because a put ends what the store has lent. */
+static enum areg_error adopt_handoffs(const struct seat *seat, const struct seat *parent, const struct request *request,
+                                      struct adopt_effect *effect)
+{
+    enum areg_error error = AREG_OK;
+    for (struct voters left = voters_all(seat->config->code.n); left.bits && !error;) {
+        struct stored_register former;
+        error = store_register_get(parent->txn, parent->slot, request->key, &former);
+        if (error != AREG_OK)
+            return error == AREG_ENOTFOUND || error == AREG_ECORRUPT ? AREG_OK : error;
+        const struct stored_entry *from = find_before(&former, &request->adopt.entry);
+        left = from ? voters_common(left, from->handoffs) : (struct voters){0};
+        if (left.bits == 0)
+            break;
+        const unsigned position = voters_take_first(&left);
+        const struct stored_entry *old = store_handoff_find(&former, from->entry.tag, voters_only(position));
+        /* A new member gets its own fragment. If it does not, the worker sends handoffs. */
+        if (!old || !host_id_equal(&parent->config->members[position].id, &seat->config->members[position].id))
+            continue;
+        struct stored_entry row = {
+            .entry = {.tag = request->adopt.entry.tag, .fragment_checksum = old->entry.fragment_checksum},
+            .fragment_bytes = old->fragment_bytes,
+            .handoffs = old->handoffs,
+            .shared_place = list_share_of(&former, old)};
+        bool is_intact;
+        error = read_fragment(parent, old, &row.payload, &is_intact, effect);
+        if (is_intact)
+            error = handoff_adopt(seat, request->key, &row, &effect->put);
+        slice_unref(&row.payload);
+    }
+    return error;
+}
+
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect)
 {
@@ -190,14 +229,15 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
     error = store_register_get(seat->txn, seat->slot, request->key, &held);
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
-    for (unsigned i = 0; i < held.entry_count; i++) {
-        if (!tag_equal(held.entries[i].entry.tag, request->adopt.entry.tag))
-            continue;
-        /* A damaged entry stays damaged: a put of a listed tag changes nothing. */
+    const struct stored_entry *stored = list_find(&held, request->adopt.entry.tag);
+    if (stored) { /* A damaged entry is left to the repair: a put of a listed tag changes nothing. */
         struct slice fragment;
-        error = read_fragment(seat, &held.entries[i], &fragment, &reply->adopt.is_adopted, effect);
+        error = read_fragment(seat, stored, &fragment, &reply->adopt.is_adopted, effect);
         slice_unref(&fragment);
-        return error;
+    } else {
+        error = has_same_fragments(seat, parent) ? adopt_from(seat, parent, request, reply, effect) : AREG_OK;
     }
-    return has_same_fragments(seat, parent) ? adopt_from(seat, parent, request, reply, effect) : AREG_OK;
+    const bool keeps_handoffs =
+        has_same_fragments(seat, parent) && code_hands_off(parent->config->code) && code_hands_off(seat->config->code);
+    return !error && reply->adopt.is_adopted && keeps_handoffs ? adopt_handoffs(seat, parent, request, effect) : error;
 }

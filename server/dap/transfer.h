@@ -26,12 +26,15 @@ enum areg_error transfer_end(const struct seat *seat, bool *is_news) MUST_USE;
 struct adopt_effect {
     struct answer_effect put;
     unsigned damaged_count; /* fragments found with a wrong checksum */
+    struct tag damaged;     /* the entry of these; zero: none */
+    uint32_t damaged_slot;  /* its configuration */
 };
 /**
  * ADOPT: take this entry's fragment from the previous configuration, if it is intact there and identical in both: the
  * same k and position, or a whole copy. `parent` is the seat there; NULL: the host was not a member. A fragment that is
  * already here and intact counts as adopted. A decided configuration takes the fragment of the same version, under the
  * request's tag and lineage, with the checks of a put. A large fragment is shared, and an inline one is copied.
+ * The entry's handoffs come along.
  */
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect) MUST_USE;

@@ -175,6 +175,10 @@ enum areg_error map_copy_forget_some(struct replica *replica, struct store_txn *
 
 /* mend.c */
 
+/** Mark an entry as damaged, and those that share a fragment with it in the predecessor and the successor. */
+enum areg_error mend_mark(struct replica *replica, const struct seat *seat, struct slice key, struct tag tag) MUST_USE;
+/** Tell the mender of the effect's hollow handoffs. */
+void mend_report_hollow(struct replica *replica, uint32_t slot, struct slice key, const struct answer_effect *effect);
 /** MESSAGE_MARK, MESSAGE_MEND and MESSAGE_HAND_BACK. */
 enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                uint64_t now_ns, const struct request *note) MUST_USE;

@@ -3,8 +3,10 @@
  * that have done so (docs/internals/protocol.md, "Repair").
  */
 #include "core/plant.h"
+#include "server/dap/handoff.h"
 #include "server/dap/list.h"
 #include "server/replica/engine.h"
+#include "server/store/record.h"
 
 static const struct entry *find_damaged(const struct request *request, const struct reply *reply)
 {
@@ -29,28 +31,90 @@ bool replica_damage_note(const struct request *request, const struct reply *repl
     return true;
 }
 
+void mend_report_hollow(struct replica *replica, uint32_t slot, struct slice key, const struct answer_effect *effect)
+{
+    if (effect->hollow.bits)
+        suspects_add(&replica->suspects, (struct suspect){.slot = slot, .key = key, .hollow = effect->hollow});
+}
+
+/* ---------------------------------------------------------------- marks */
+
 /* Only a new mark calls the mender. Otherwise the hosts' own reads of a lost value would call each other for ever. */
-static enum areg_error mark(struct replica *replica, const struct seat *seat, const struct request *note,
-                            struct stored_register *held)
+static bool set_mark(struct stored_register *held, struct tag tag)
+{
+    struct stored_entry *stored = list_find(held, tag);
+    if (!stored || (stored->entry.flags & ENTRY_DAMAGED))
+        return false;
+    stored->entry.flags |= ENTRY_DAMAGED;
+    return true;
+}
+
+static bool is_marked_place(struct stored_register *held, uint64_t place)
+{
+    for (uint32_t i = 0; i < store_fragment_count(held) && place != PLACE_INLINE; i++)
+        if (store_fragment_at(held, i)->place == place && list_share_of(held, store_fragment_at(held, i)) == 0)
+            return true;
+    return false;
+}
+
+/* A repair gives its own configuration a new fragment, and would leave the damaged one to the other. */
+static enum areg_error mark_shared(struct replica *replica, const struct seat *seat, struct config_id id,
+                                   struct slice key, struct stored_register *marked)
+{
+    const struct membership *other = memberships_find(&replica->memberships, seat->config->shard, id);
+    if (!other || other->is_retired || other->retires)
+        return AREG_OK;
+    struct stored_register held;
+    const enum areg_error error = store_register_get(seat->txn, other->slot, key, &held);
+    if (error != AREG_OK)
+        return error == AREG_ENOTFOUND || error == AREG_ECORRUPT ? AREG_OK : error;
+    bool is_news = false;
+    for (uint32_t i = 0; i < store_fragment_count(&held); i++)
+        if (is_marked_place(marked, store_fragment_at(&held, i)->place))
+            is_news |= set_mark(&held, store_fragment_at(&held, i)->entry.tag);
+    if (!is_news)
+        return AREG_OK;
+    suspects_add(&replica->suspects, (struct suspect){.slot = other->slot, .key = key});
+    return store_register_put(seat->txn, other->slot, key, &held);
+}
+
+enum areg_error mend_mark(struct replica *replica, const struct seat *seat, struct slice key, struct tag tag)
+{
+    struct stored_register held;
+    struct link link;
+    struct config next;
+    enum areg_error error = store_register_get(seat->txn, seat->slot, key, &held);
+    if (error != AREG_OK || !set_mark(&held, tag))
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    suspects_add(&replica->suspects, (struct suspect){.slot = seat->slot, .key = key});
+    error = store_register_put(seat->txn, seat->slot, key, &held);
+    if (error == AREG_OK)
+        error = mark_shared(replica, seat, seat->config->parent, key, &held);
+    if (error == AREG_OK)
+        error = store_link_get(seat->txn, seat->slot, &link);
+    if (error != AREG_OK || link.status == LINK_NONE || config_decode(link.descriptor, &next) != AREG_OK)
+        return error;
+    return mark_shared(replica, seat, next.id, key, &held);
+}
+
+static enum areg_error unmark(const struct seat *seat, const struct request *note, struct stored_register *held)
 {
     struct stored_entry *stored = list_find(held, note->mark.tag);
-    if (!stored || ((stored->entry.flags & ENTRY_DAMAGED) != 0) == note->mark.is_damaged)
+    if (!stored || !(stored->entry.flags & ENTRY_DAMAGED))
         return AREG_OK;
-    stored->entry.flags ^= ENTRY_DAMAGED;
-    if (note->mark.is_damaged)
-        suspects_add(&replica->suspects, seat->slot, note->key);
+    stored->entry.flags &= ~(uint32_t)ENTRY_DAMAGED;
     return store_register_put(seat->txn, seat->slot, note->key, held);
 }
 
-/* Readers count on the position, so it stays. */
-static enum areg_error make_hollow(const struct seat *seat, const struct request *note, struct stored_register *held)
+/* ---------------------------------------------------------------- repairs */
+
+static enum areg_error fill(struct replica *replica, const struct seat *seat, const struct request *note,
+                            struct stored_register *held)
 {
-    const struct stored_entry *row = store_handoff_find(held, note->mark.tag, note->mark.handoff);
-    if (!row)
-        return AREG_OK;
-    held->handoffs[row - held->handoffs] = held->handoffs[held->handoff_count - 1];
-    held->handoff_count--;
-    return store_register_put(seat->txn, seat->slot, note->key, held);
+    struct answer_effect effect = {0};
+    const enum areg_error error = handoff_mend(seat, note, held, &effect);
+    mend_report_hollow(replica, seat->slot, note->key, &effect);
+    return error;
 }
 
 /* A reader may have heard those members before they had the tag. So the same record shows it as confirmed. */
@@ -116,18 +180,21 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
     struct stored_register held;
     const enum areg_error error = store_register_get(txn, seat.slot, note->key, &held);
     if (error == AREG_ECORRUPT) {
-        suspects_add(&replica->suspects, seat.slot, note->key);
+        suspects_add(&replica->suspects, (struct suspect){.slot = seat.slot, .key = note->key});
         return AREG_OK;
     }
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
     if (note->kind == MESSAGE_MARK)
-        return note->mark.handoff.bits ? make_hollow(&seat, note, &held) : mark(replica, &seat, note, &held);
+        return note->mark.is_damaged ? mend_mark(replica, &seat, note->key, note->mark.tag)
+                                     : unmark(&seat, note, &held);
     if (note->kind == MESSAGE_HAND_BACK)
         return hand_back(replica, membership, &seat, now_ns, note, &held);
     if (lineage_attributes(note->mend.entry.lineage).has_unknown ||
         !membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
         return AREG_OK;
+    if (note->mend.handoff.bits)
+        return fill(replica, &seat, note, &held);
     struct stored_entry *stored = list_find(&held, note->mend.entry.tag);
     if (!stored)
         return add(replica, membership, &seat, now_ns, note);

@@ -270,6 +270,7 @@ static void note_effect(struct replica *replica, const struct membership *member
                         const struct answer_effect *effect, uint64_t now_ns)
 {
     upkeep_count_trims(replica, effect);
+    mend_report_hollow(replica, membership->slot, key, effect);
     if (!tag_is_zero(effect->superseded))
         upkeep_plan_sweep(replica, membership, key, effect->superseded, now_ns);
 }
@@ -379,6 +380,9 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
     enum areg_error error = claims_enter(replica, &seat, request->key);
     if (error == AREG_OK)
         error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
+    if (error == AREG_OK && effect.damaged_count > 0)
+        error =
+            mend_mark(replica, effect.damaged_slot == seat.slot ? &seat : &parent_seat, request->key, effect.damaged);
     if (error != AREG_OK)
         return error;
     counters->damaged += effect.damaged_count;

@@ -6,6 +6,7 @@
 #define SERVER_REPLICA_SUSPECTS_H
 
 #include "core/buffer.h"
+#include "core/code.h"
 #include "core/limits.h"
 
 #include <stdatomic.h>
@@ -13,14 +14,23 @@
 
 struct suspect {
     uint32_t slot; /* of the configuration; 0: any, because the queue has overflowed */
-    struct slice
-        key; /* counted; has a newly marked fragment, or a corrupt record. Empty: the host has missed a write */
+    /* Counted; has a new mark, new hollow handoffs, or a corrupt record. Empty: the host has missed a write. */
+    struct slice key;
+    struct voters hollow;   /* the positions of these handoffs */
+    uint64_t dropped_slots; /* after an overflow: suspect_slot_bit() of each key that was dropped */
 };
+
+static inline uint64_t suspect_slot_bit(uint32_t slot)
+{
+    return UINT64_C(1) << slot % 64;
+}
 
 struct suspects {
     struct suspect items[SUSPECT_COUNT_MAX]; /* a ring */
-    uint32_t added_end;                      /* these two are the adding thread's */
+    uint32_t added_end;                      /* these three are the adding thread's */
     bool has_dropped;
+    uint64_t dropped_slots;
+    _Atomic uint64_t published_slots;
     _Atomic uint32_t first;
     _Atomic uint32_t published_end;
     atomic_bool has_overflowed;
@@ -29,7 +39,7 @@ struct suspects {
 void suspects_fini(struct suspects *suspects);
 
 /** The key is copied. */
-void suspects_add(struct suspects *suspects, uint32_t slot, struct slice key);
+void suspects_add(struct suspects *suspects, struct suspect suspect);
 /** Let the other thread see what was added, once the store shows it, too. */
 void suspects_publish(struct suspects *suspects);
 

@@ -101,7 +101,7 @@ void upkeep_report_missed(struct replica *replica, struct membership *membership
     if (membership->missed_ns != 0 && now_ns < membership->missed_ns + MISSED_REPEAT_NS)
         return;
     membership->missed_ns = now_ns;
-    suspects_add(&replica->suspects, membership->slot, (struct slice){0});
+    suspects_add(&replica->suspects, (struct suspect){.slot = membership->slot});
 }
 
 static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn, uint64_t now_ns, bool is_stopping)

@@ -279,7 +279,7 @@ static void handoffs_keep(struct register_change *change, const struct stored_re
                 continue;
             if (row->place != 0) /* as in entry_renew() */
                 row = store_handoff_find(&change->before, entry->entry.tag, position);
-            CHECK(row && row->fragment_bytes == entry->fragment_bytes && row->shared_place == 0);
+            CHECK(row && row->fragment_bytes == entry->fragment_bytes);
             after->handoffs[after->handoff_count++] = *row;
         }
     }

@@ -1,12 +1,12 @@
 /*
  * The mender is the task that rebuilds a host's damaged and missing fragments from the other members
  * (docs/internals/repair.md). It decides when to survey each configuration (survey.h), runs the repairs (repair.h), and
- * counts what remains. If it is asked, it surveys all configurations at once.
+ * counts what remains (ward.h). If it is asked, it surveys all configurations at once.
  */
 #include "core/time_units.h"
 #include "server/replica/suspects.h"
 #include "server/tasks/places.h"
-#include "server/tasks/survey.h"
+#include "server/tasks/ward.h"
 
 #include "core/backoff.h"
 #include "core/check.h"
@@ -25,7 +25,7 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 #define MISSED_NS (5 * SECOND)
 /* The timeout of a listing doubles with each failure. */
 static const struct backoff listing_backoff = {.first_ns = 4 * SECOND, .max_ns = 16 * SECOND};
-/* A configuration stays unchecked through so many failed listings. */
+/* The other members of a configuration that was never decided may be gone for good. So many listings may fail. */
 enum { UNCHECKED_FAILURE_COUNT = 2 };
 /* How often the mender looks whether a register that it names as lost or corrupt has been written. */
 #define WATCH_NS SECOND
@@ -39,35 +39,6 @@ enum {
     SHARED_SURVEY_COUNT = SURVEY_COUNT_MAX * 3 / 2,
     SHARED_JOB_COUNT = REPAIR_COUNT_MAX * 3 / 2,
     JOB_COUNT_MAX = SHARED_JOB_COUNT + PLACES_OWN_COUNT,
-};
-
-/** A configuration in the mender's care. */
-struct ward {
-    struct post post;
-    bool is_stored; /* if not, it is dropped when its last operation has ended */
-    bool is_final;
-    bool is_active;    /* it is in the mender's `active` */
-    bool is_unchecked; /* it was there at the host's start, and has not been surveyed */
-    bool is_catching_up;
-    bool is_asked;       /* the next survey serves tasks_ask() */
-    bool is_serving_ask; /* the running one does */
-    struct survey survey;
-    uint64_t due_ns;    /* of the next survey */
-    uint64_t rested_ns; /* no cause but tasks_ask() makes it earlier than this */
-    uint64_t rest_ns;   /* what the running or the last survey costs, with its failed repairs */
-    uint64_t key_count; /* of the last survey */
-    unsigned listing_failure_count;
-    uint64_t handoff_pause_ns;          /* doubles while handoffs remain, because their members may stay away */
-    uint64_t repair_counts[LACK_COUNT]; /* under way */
-    struct lacks left;                  /* by the last survey, and by repairs since */
-    struct lacks failed;                /* so far in the running survey */
-    struct lacks stray; /* by repairs of suspects meanwhile; the survey may or may not come to the same registers */
-    uint64_t watch_ns;  /* of the next look at the examples of `left` */
-    uint64_t missing_since_ns;
-    bool has_fetched_missing; /* since the last note_missing() */
-    uint64_t rebuilt_count;   /* since the last news */
-    uint64_t news_ns;         /* the next news wait until then, in case more follows */
-    uint64_t told_counts[LACK_COUNT];
 };
 
 struct job {
@@ -97,17 +68,9 @@ struct mender {
     struct mender_counters counters;
 };
 
-static uint64_t total_of(const uint64_t counts[LACK_COUNT])
-{
-    uint64_t total = 0;
-    for (unsigned i = 0; i < LACK_COUNT; i++)
-        total += counts[i];
-    return total;
-}
-
 static bool is_idle(const struct ward *ward)
 {
-    return ward->survey.state == SURVEY_OFF && total_of(ward->repair_counts) == 0;
+    return ward->survey.state == SURVEY_OFF && lacks_total(ward->repair_counts) == 0;
 }
 
 static void activate(struct mender *mender, struct ward *ward)
@@ -187,6 +150,7 @@ static enum areg_error add_ward(struct mender *mender, unsigned at, const struct
                                .is_holder = voters_has(code_holders(config.code), entry->member_index),
                                .descriptor = slice_ref(entry->descriptor),
                                .task = &mender->task};
+    ward->config_index = config.index;
     ward->is_unchecked = !mender->task.is_loaded;
     /* A later configuration that the host joins while it runs is filled by the transfer. */
     ward->is_catching_up = !mender->task.is_loaded || config.index == 0;
@@ -233,15 +197,17 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 
 /* ---------------------------------------------------------------- when to survey */
 
-/* A pending configuration is surveyed only for damage: after a start, and while it has some. */
+/* A pending configuration is surveyed only for flaws: after a start, and while it has some. */
 static bool needs_surveys(const struct ward *ward)
 {
-    return ward->is_final || (ward->is_stored && (ward->is_unchecked || total_of(ward->left.counts) > 0));
+    const bool needs_check = ward->is_unchecked && ward->listing_failure_count <= UNCHECKED_FAILURE_COUNT;
+    return ward->is_final || (ward->is_stored && (needs_check || lacks_total(ward->left.counts) > 0));
 }
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
     ward->handoff_pause_ns = 0;
+    ward->listing_failure_count = (unsigned)u64_min(ward->listing_failure_count, UNCHECKED_FAILURE_COUNT);
     set_due(mender, ward, u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns)));
     mender->task.wake_ns = 0;
 }
@@ -260,10 +226,21 @@ static void survey_after_returns(struct mender *mender, uint64_t now_ns)
     mender->surveyed_returns = mender->returns;
 }
 
-static void survey_all_soon(struct mender *mender, uint64_t at_ns)
+static void check_soon(struct mender *mender, struct ward *ward, uint64_t now_ns)
 {
-    for (unsigned i = 0; i < mender->ward_count; i++)
-        survey_soon(mender, mender->wards[i], at_ns);
+    ward->is_unchecked = true;
+    activate(mender, ward);
+    survey_soon(mender, ward, now_ns);
+}
+
+static void survey_after_overflow(struct mender *mender, const struct suspect *overflow, uint64_t now_ns)
+{
+    for (unsigned i = 0; i < mender->ward_count; i++) {
+        if (overflow->dropped_slots & suspect_slot_bit(mender->wards[i]->post.slot))
+            check_soon(mender, mender->wards[i], now_ns);
+        else
+            survey_soon(mender, mender->wards[i], now_ns);
+    }
 }
 
 static void take_ask(struct mender *mender)
@@ -286,7 +263,8 @@ static void begin_survey(struct mender *mender, struct ward *ward)
     ward->due_ns = UINT64_MAX;
     ward->rest_ns = 0;
     ward->is_serving_ask = ward->is_asked;
-    ward->is_asked = false;
+    ward->is_checking = ward->is_unchecked;
+    ward->is_asked = ward->is_unchecked = false;
 }
 
 static uint64_t routine_pause_ns(const struct mender *mender)
@@ -313,16 +291,11 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     ward->key_count = ward->survey.key_count;
     ward->rest_ns += ward->key_count * (SECOND / REST_KEYS_PER_S);
     uint64_t pause_ns = routine_pause_ns(mender);
-    if (is_whole) {
-        ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
-        ward->is_catching_up &= ward->survey.is_filling;
-    }
-    /* The other members of a configuration that was never decided may be gone for good. */
-    ward->is_unchecked &= !is_whole && ward->listing_failure_count < UNCHECKED_FAILURE_COUNT;
+    ward_note_survey(ward);
     ward->handoff_pause_ns = u64_min(u64_max(2 * ward->handoff_pause_ns, AGAIN_NS), pause_ns);
     if (ward->survey.awaits_members)
         pause_ns = ward->handoff_pause_ns;
-    if (!is_whole || total_of(ward->left.counts) > 0 || ward->survey.awaits_repairs)
+    if (!is_whole || lacks_total(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
@@ -351,16 +324,6 @@ static uint64_t tag_sum_of(const struct mender *mender, const struct ward *ward,
     return sum;
 }
 
-static void note_failure(struct ward *ward, bool is_of_survey, enum lack_kind lack, struct slice key, uint64_t tag_sum)
-{
-    if (is_of_survey) {
-        lacks_add(&ward->failed, lack, key, tag_sum);
-        return;
-    }
-    lacks_add(&ward->stray, lack, key, tag_sum);
-    lacks_add(&ward->left, lack, key, tag_sum);
-}
-
 static bool may_repair(const struct mender *mender, const struct ward *ward)
 {
     return place_list_allows(&mender->repairs, places_for(mender->map, ward->post.shard), SHARED_JOB_COUNT);
@@ -375,11 +338,18 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
         if (job->repair.state == REPAIR_FREE || job->ward != ward || !slice_equal(job->repair.key, key))
             continue;
         job->is_of_survey |= is_of_survey; /* It is being repaired already. */
+        if (lack >= LACK_HOLLOW && lack > job->first_lack) {
+            ward->repair_counts[job->first_lack]--;
+            ward->repair_counts[lack]++;
+            job->first_lack = lack;
+        }
+        if (lack >= LACK_HOLLOW && lack > job->repair.lack)
+            job->repair.lack = lack;
         return;
     }
     const struct slice copy = slice_copy(key);
     if (!copy.owner) {
-        note_failure(ward, is_of_survey, lack, key, 0);
+        ward_note_failure(ward, is_of_survey, lack, key, 0);
         return;
     }
     struct job *job = mender->jobs;
@@ -397,17 +367,19 @@ static void end_repair(struct mender *mender, struct job *job, struct store_txn 
 {
     const struct repair *repair = &job->repair;
     struct ward *ward = job->ward;
-    if (repair->has_stored) {
+    if (repair->stored_count > 0) {
         ward->has_fetched_missing |= job->first_lack == LACK_MISSING;
-        ward->rebuilt_count++;
+        ward->rebuilt_count += repair->stored_count;
         ward->news_ns = now_ns + SECOND;
-        mender->counters.fragment_count++;
+        mender->counters.fragment_count += repair->stored_count;
         mender->counters.fragment_bytes += repair->stored_bytes;
     } else if (!repair->has_handed_back) {
         ward->rest_ns += SECOND / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
-        note_failure(ward, job->is_of_survey, repair->lack, repair->key, tag_sum_of(mender, ward, repair->key, txn));
+        ward_note_hollow(ward, repair->hollow);
+        ward_note_failure(ward, job->is_of_survey, repair->lack, repair->key,
+                          tag_sum_of(mender, ward, repair->key, txn));
         survey_soon(mender, ward, now_ns + AGAIN_NS);
     }
     ward->repair_counts[job->first_lack]--;
@@ -423,33 +395,6 @@ static bool has_input(const struct task *task)
 }
 
 /*
- * What the host lacks now. While a survey counts, the result of the last one stands, unless there is more already.
- * While it repairs, values that were lost count as lost until it has come to them.
- */
-static void count_lacks(const struct ward *ward, struct lacks *lacks)
-{
-    const struct survey *survey = &ward->survey;
-    *lacks = survey->state == SURVEY_OFF ? ward->left : ward->failed;
-    for (unsigned i = 0; i < LACK_COUNT; i++)
-        lacks->counts[i] += survey->ahead_counts[i] + ward->repair_counts[i];
-    if (survey->state == SURVEY_OFF)
-        return;
-    if (survey->is_counting && total_of(lacks->counts) <= total_of(ward->left.counts)) {
-        *lacks = ward->left;
-        return;
-    }
-    for (unsigned i = LACK_BAD_RECORD; i >= LACK_DOUBT && lacks->counts[LACK_LOST] < ward->left.counts[LACK_LOST];
-         i--) {
-        const uint64_t count = u64_min(ward->left.counts[LACK_LOST] - lacks->counts[LACK_LOST],
-                                       survey->ahead_counts[i] + ward->repair_counts[i]);
-        lacks->counts[i] -= count;
-        lacks->counts[LACK_LOST] += count;
-    }
-    if (lacks->examples.lack < ward->left.examples.lack)
-        lacks->examples = ward->left.examples;
-}
-
-/*
  * A corrupt record has no room for a mark, so every request reports it again, also those of repairs. Once the ward
  * counts such registers, its surveys repeat, and find the others.
  */
@@ -461,9 +406,18 @@ static void take_suspect(struct mender *mender, struct ward *ward, struct slice 
         begin_repair(mender, ward, key, LACK_DAMAGED, false);
         return;
     }
-    count_lacks(ward, &lacks);
+    ward_count_lacks(ward, &lacks);
     if (lacks.counts[LACK_BAD_RECORD] + lacks.counts[LACK_LOST] == 0)
         begin_repair(mender, ward, key, LACK_BAD_RECORD, false);
+}
+
+/* The host has just had no room, so the repair is left to a survey. */
+static void take_hollow(struct mender *mender, struct ward *ward, const struct suspect *suspect, uint64_t now_ns)
+{
+    activate(mender, ward);
+    ward_note_hollow(ward, suspect->hollow);
+    ward_note_failure(ward, false, LACK_HOLLOW, suspect->key, 0);
+    survey_soon(mender, ward, now_ns + AGAIN_NS);
 }
 
 static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t now_ns)
@@ -472,11 +426,13 @@ static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t
     while (suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
         struct ward *ward = find_ward(mender, suspect.slot);
         if (suspect.slot == 0)
-            survey_all_soon(mender, now_ns);
+            survey_after_overflow(mender, &suspect, now_ns);
         else if (ward && suspect.key.bytes == 0)
             survey_soon(mender, ward, now_ns + MISSED_NS);
+        else if (ward && suspect.hollow.bits)
+            take_hollow(mender, ward, &suspect, now_ns);
         else if (ward && !may_repair(mender, ward)) /* The survey finds its mark. */
-            survey_soon(mender, ward, now_ns);
+            check_soon(mender, ward, now_ns);
         else if (ward && ward->is_stored)
             take_suspect(mender, ward, suspect.key, txn);
         slice_unref(&suspect.key);
@@ -501,17 +457,6 @@ static void watch_examples(struct mender *mender, struct ward *ward, struct stor
     task_wake_at(&mender->task, ward->watch_ns);
 }
 
-/* Only a repair starts the clock: a survey also counts abandoned writes, and writes that are on their way. */
-static void note_missing(struct ward *ward, uint64_t now_ns)
-{
-    const uint64_t sure_count = ward->left.counts[LACK_MISSING] + ward->failed.counts[LACK_MISSING];
-    if (sure_count + ward->survey.ahead_counts[LACK_MISSING] + ward->repair_counts[LACK_MISSING] == 0)
-        ward->missing_since_ns = 0;
-    else if (ward->missing_since_ns == 0 && (sure_count > 0 || ward->has_fetched_missing))
-        ward->missing_since_ns = now_ns;
-    ward->has_fetched_missing = false;
-}
-
 static bool may_read(const struct mender *mender, const struct ward *ward)
 {
     return ward->survey.state == SURVEY_READING && (ward->survey.is_counting || may_repair(mender, ward));
@@ -532,10 +477,10 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
         if (lack != LACK_NOTHING)
             begin_repair(mender, ward, key, lack, true);
     }
-    if ((survey->state == SURVEY_ENDED || survey->state == SURVEY_FAILED) && total_of(ward->repair_counts) == 0)
+    if ((survey->state == SURVEY_ENDED || survey->state == SURVEY_FAILED) && lacks_total(ward->repair_counts) == 0)
         end_survey(mender, ward, now_ns);
     watch_examples(mender, ward, txn, now_ns);
-    note_missing(ward, now_ns);
+    ward_note_missing(ward, now_ns);
     if (may_read(mender, ward))
         mender->task.wake_ns = 0;
     else if (ward->news_ns > now_ns)
@@ -569,8 +514,8 @@ static void plan_surveys(struct mender *mender, uint64_t now_ns)
 
 static bool is_quiet(const struct ward *ward)
 {
-    return is_idle(ward) && !ward->is_catching_up && !ward->is_asked && ward->left.examples.lack == LACK_NOTHING &&
-           ward->rebuilt_count == 0 && total_of(ward->told_counts) == 0;
+    return is_idle(ward) && !ward->is_catching_up && !ward->is_unchecked && !ward->is_asked &&
+           ward->left.examples.lack == LACK_NOTHING && ward->rebuilt_count == 0 && lacks_total(ward->told_counts) == 0;
 }
 
 /* Take the quiet wards out of `active`, and destroy the retired ones. */
@@ -695,30 +640,6 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
 
 /* ---------------------------------------------------------------- figures */
 
-/* A shard with a pending change has two wards. */
-static void report_ward(struct task_status *status, const struct ward *ward, const struct lacks *lacks)
-{
-    const bool is_catching_up = ward->is_final && ward->is_catching_up;
-    if (!is_catching_up && total_of(lacks->counts) == 0)
-        return;
-    unsigned at = 0;
-    while (at < status->named_count && status->shards[at].shard != ward->post.shard)
-        at++;
-    struct reported_lacks *sum = &status->shards[at];
-    status->shard_count += at == status->shard_count;
-    status->named_count += at == status->named_count && at < REPORTED_SHARD_COUNT_MAX;
-    sum->shard = ward->post.shard;
-    sum->is_catching_up |= is_catching_up;
-    if (ward->missing_since_ns != 0 && (sum->missing_since_ns == 0 || ward->missing_since_ns < sum->missing_since_ns))
-        sum->missing_since_ns = ward->missing_since_ns;
-    for (unsigned i = 0; i < LACK_COUNT; i++)
-        sum->counts[i] += lacks->counts[i];
-    if (lacks->examples.lack > status->examples.lack) {
-        status->example_shard = ward->post.shard;
-        status->examples = lacks->examples;
-    }
-}
-
 static void fill_status(const struct task *task, struct task_status *status)
 {
     const struct mender *mender = (const struct mender *)task;
@@ -731,19 +652,19 @@ static void fill_status(const struct task *task, struct task_status *status)
                                    .is_asked = task->is_asked,
                                    .counters = mender->counters};
     if (mender->turn == 0) { /* It has not looked at any shard yet. */
-        status->shards[status->shard_count++].is_catching_up = true;
+        status->shards[status->shard_count++] = (struct reported_lacks){.is_catching_up = true, .is_unchecked = true};
         return;
     }
     for (int has_lost = 1; has_lost >= 0; has_lost--) { /* These come first, in case not all fit. */
         for (unsigned i = 0; i < mender->active_count; i++) {
             const struct ward *ward = mender->active[i];
             status->is_asked |= ward->is_final && (ward->is_asked || ward->is_serving_ask);
-            if (!ward->is_stored || (is_idle(ward) && !ward->is_catching_up && !ward->left.examples.lack))
+            if (!ward->is_stored || is_quiet(ward))
                 continue;
-            count_lacks(ward, &lacks);
+            ward_count_lacks(ward, &lacks);
             lacks.counts[LACK_DOUBT] = 0;
             if ((lacks.counts[LACK_LOST] > 0) == has_lost)
-                report_ward(status, ward, &lacks);
+                ward_report(status, ward, &lacks);
         }
     }
 }
@@ -756,7 +677,7 @@ static void check(const struct task *task)
     for (unsigned i = 0; i < mender->active_count; i++) {
         const struct ward *ward = mender->active[i];
         CHECK(ward->is_active && (!ward->is_serving_ask || ward->survey.state != SURVEY_OFF));
-        repair_count += total_of(ward->repair_counts);
+        repair_count += lacks_total(ward->repair_counts);
         survey_count += ward->survey.state != SURVEY_OFF;
     }
     /* Only an active ward gives its places back. */

@@ -2,12 +2,15 @@
 
 #include "codec/codec.h"
 #include "core/plant.h"
+#include "server/dap/handoff.h"
 
 /* The timeout of an operation, and the slowest link over which a value still arrives in time. */
 #define PATIENCE_NS UINT64_C(10000000000)
 enum { SLOWEST_BYTES_PER_S = 16 << 10 };
 /* A note that has had no effect after this time was dropped, for example because the disk is full. */
 #define STORE_NS UINT64_C(5000000000)
+/* A disk may damage each new fragment. The next survey continues a repair that has stored so many. */
+enum { NOTE_COUNT_MAX = MEMBER_COUNT_MAX };
 
 static const struct stored_entry *find_entry(const struct stored_register *held, struct tag tag)
 {
@@ -90,6 +93,8 @@ bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns
         op.move.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
         op.move.registration = repair->post->task->host->self;
         op.move.wants_fragment = repair->step == REPAIR_FETCH;
+        op.move.handoff = repair->mend.handoff;
+        op.move.preferred = repair->newer;
     }
     if (client_submit(client, now_ns, &op, &repair->id) != AREG_OK)
         return false;
@@ -120,8 +125,13 @@ void repair_done(struct repair *repair, const struct client_done *done)
         return;
     }
     drop_result(repair);
-    repair->mend = (struct mend){.entry = done->entry, .is_complete = done->is_complete};
-    repair->listers = PLANTED(PLANT_HANDOFF_DROPPED_EARLY) ? voters_all(repair->post->code.n) : done->members;
+    if (repair->step == REPAIR_LOOK || !tag_equal(done->entry.tag, repair->mend.entry.tag)) /* FETCH may hear fewer. */
+        repair->listers = (struct voters){0};
+    repair->listers = voters_union(
+        repair->listers, PLANTED(PLANT_HANDOFF_DROPPED_EARLY) ? voters_all(repair->post->code.n) : done->members);
+    repair->mend.entry = done->entry;
+    repair->mend.is_complete = done->is_complete;
+    repair->current = tag_is_zero(repair->newer) ? done->entry.tag : repair->current;
     repair->fragment = slice_ref(done->pieces[0]);
     repair->mend.entry.lineage = slice_ref(done->pieces[1]);
     repair->state = REPAIR_ANSWERED;
@@ -129,6 +139,25 @@ void repair_done(struct repair *repair, const struct client_done *done)
 
 /* ---------------------------------------------------------------- the store */
 
+/* What the record alone shows of an entry. */
+static enum lack_kind flaw_of(const struct stored_register *held, const struct stored_entry *stored)
+{
+    if (stored->entry.flags & ENTRY_DAMAGED)
+        return LACK_DAMAGED;
+    const bool is_superseded = tag_compare(stored->entry.tag, held->confirmed) < 0;
+    return !is_superseded && handoff_hollow_of(held, stored).bits ? LACK_HOLLOW : LACK_NOTHING;
+}
+
+/* The first entry above a tag that has a flaw; NULL: none. */
+static const struct stored_entry *find_flawed(const struct stored_register *held, struct tag above)
+{
+    for (const struct stored_entry *stored = held->entries; stored < held->entries + held->entry_count; stored++)
+        if (tag_compare(stored->entry.tag, above) > 0 && flaw_of(held, stored) != LACK_NOTHING)
+            return stored;
+    return NULL;
+}
+
+/* Without its handoffs, unless they have caused the mark. */
 static enum lack_kind lack_of(const struct repair *repair, const struct stored_register *held)
 {
     const struct tag tag = repair->mend.entry.tag;
@@ -136,6 +165,28 @@ static enum lack_kind lack_of(const struct repair *repair, const struct stored_r
     if (stored)
         return stored->entry.flags & ENTRY_DAMAGED ? LACK_DAMAGED : LACK_NOTHING;
     return post_covers(repair->post, held, tag) ? LACK_NOTHING : LACK_MISSING;
+}
+
+/* Whether the entry's handoff at one position is damaged, or is hollow and has room. */
+static bool needs_rebuild(struct store_txn *txn, const struct stored_register *held, const struct stored_entry *stored,
+                          struct voters position)
+{
+    const struct stored_entry *row = store_handoff_find(held, stored->entry.tag, position);
+    if (!row)
+        return voters_common(stored->handoffs, position).bits && handoff_can_fill(txn, held, stored);
+    return (stored->entry.flags & ENTRY_DAMAGED) && store_fragment_verify(txn, row) != AREG_OK;
+}
+
+/* The position of the next handoff to rebuild; empty: none. A member that lists the entry needs none. */
+static struct voters choose_handoff(const struct repair *repair, struct store_txn *txn,
+                                    const struct stored_register *held, const struct stored_entry *stored)
+{
+    for (struct voters left = voters_minus(stored->handoffs, repair->listers); left.bits;) {
+        const struct voters position = voters_only(voters_take_first(&left));
+        if (needs_rebuild(txn, held, stored, position))
+            return position;
+    }
+    return (struct voters){0};
 }
 
 /* If the note is lost, the next survey repeats it. */
@@ -154,23 +205,36 @@ static void hand_back(struct repair *repair, const struct stored_register *held)
     repair->has_handed_back = task_note(repair->post->task, &note);
 }
 
-/* The host has the value. A damaged entry is then superseded or abandoned, and not worth another look. */
-static void unmark_other(struct repair *repair, const struct stored_register *held)
+static void look_at(struct repair *repair, struct tag newer, enum lack_kind lack)
 {
-    const struct stored_entry *marked = register_marked(held);
-    if (!marked) {
-        end(repair, LACK_NOTHING);
-        return;
-    }
-    repair->is_unmarking = true;
-    repair->mend.entry.tag = marked->entry.tag;
-    go_on(repair, REPAIR_STORE);
+    repair->newer = newer;
+    repair->lack = lack;
+    repair->is_unmarking = false;
+    go_on(repair, REPAIR_LOOK);
 }
 
-static void tidy_up(struct repair *repair, const struct stored_register *held)
+static void end_with_rest(struct repair *repair)
 {
-    hand_back(repair, held);
-    unmark_other(repair, held);
+    end(repair, repair->hollow.bits ? LACK_HOLLOW : repair->stays_missing ? LACK_MISSING : LACK_NOTHING);
+}
+
+/* An entry that is still marked after all newer ones have had their turn is superseded or abandoned. */
+static void turn_to_others(struct repair *repair, const struct stored_register *held)
+{
+    const struct stored_entry *newer = find_flawed(held, tag_max(repair->current, repair->newer));
+    const struct stored_entry *marked = register_marked(held);
+    if (newer) {
+        look_at(repair, newer->entry.tag, flaw_of(held, newer));
+    } else if (!marked) {
+        end_with_rest(repair);
+    } else if (tag_equal(marked->entry.tag, repair->current)) { /* That mark is new. */
+        look_at(repair, TAG_ZERO, LACK_DAMAGED);
+    } else {
+        repair->is_unmarking = true;
+        repair->mend.entry.tag = marked->entry.tag;
+        repair->mend.handoff = (struct voters){0};
+        go_on(repair, REPAIR_STORE);
+    }
 }
 
 static bool has_room(const struct repair *repair, struct store_txn *txn, const struct stored_register *held)
@@ -180,19 +244,52 @@ static bool has_room(const struct repair *repair, struct store_txn *txn, const s
     return (entry->flags & ENTRY_TOMBSTONE) || store_room_for(txn, held, bytes) >= STORE_ROOM_TO_REPLACE;
 }
 
-static void choose_step(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
+/* `handoff`: as in struct mend. */
+static void rebuild(struct repair *repair, struct voters handoff)
 {
-    const bool is_missing = repair->lack == LACK_MISSING;
+    const bool has_fragment = repair->step == REPAIR_FETCH && repair->mend.handoff.bits == handoff.bits;
+    repair->mend.handoff = handoff;
+    go_on(repair, has_fragment ? REPAIR_STORE : REPAIR_FETCH);
+}
+
+static void choose_for_missing(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
+{
     const bool must_complete =
-        is_missing && repair->post->is_decided && !repair->mend.is_complete && !PLANTED(PLANT_HAND_BACK_INCOMPLETE);
-    if (repair->lack == LACK_NOTHING)
-        tidy_up(repair, held);
-    else if ((is_missing && !has_room(repair, txn, held)) || (must_complete && repair->has_completed))
-        end(repair, LACK_MISSING);
+        repair->post->is_decided && !repair->mend.is_complete && !PLANTED(PLANT_HAND_BACK_INCOMPLETE);
+    repair->stays_missing = !has_room(repair, txn, held) || (must_complete && repair->has_completed);
+    if (repair->stays_missing)
+        turn_to_others(repair, held);
     else if (must_complete)
         go_on(repair, REPAIR_COMPLETE);
     else
-        go_on(repair, repair->step == REPAIR_LOOK ? REPAIR_FETCH : REPAIR_STORE);
+        rebuild(repair, (struct voters){0});
+}
+
+static void choose_for_listed(struct repair *repair, struct store_txn *txn, const struct stored_register *held,
+                              const struct stored_entry *stored)
+{
+    const struct voters handoff = choose_handoff(repair, txn, held, stored);
+    repair->lack = flaw_of(held, stored);
+    if (handoff.bits || repair->lack == LACK_DAMAGED) {
+        rebuild(repair, handoff);
+        return;
+    }
+    repair->hollow = voters_union(repair->hollow, voters_minus(handoff_hollow_of(held, stored), repair->listers));
+    hand_back(repair, held);
+    turn_to_others(repair, held);
+}
+
+static void choose_step(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
+{
+    const struct stored_entry *stored = find_entry(held, repair->mend.entry.tag);
+    const bool is_for_value = tag_is_zero(repair->newer);
+    repair->lack = lack_of(repair, held);
+    if (stored && (is_for_value || tag_equal(stored->entry.tag, repair->newer)))
+        choose_for_listed(repair, txn, held, stored);
+    else if (is_for_value && repair->lack == LACK_MISSING)
+        choose_for_missing(repair, txn, held);
+    else
+        turn_to_others(repair, held);
 }
 
 static void look_in_successor(struct repair *repair, struct store_txn *txn)
@@ -211,7 +308,8 @@ static void send_note(struct repair *repair, uint64_t now_ns)
 {
     repair->state = REPAIR_RUNNING;
     repair->until_ns = now_ns + STORE_NS;
-    repair->stored_bytes = (uint32_t)repair->fragment.bytes;
+    repair->note_count++;
+    repair->noted_bytes = (uint32_t)repair->fragment.bytes;
     struct request note = {.shard = repair->post->shard, .config = repair->post->id, .key = repair->key};
     if (repair->is_unmarking) {
         note.kind = MESSAGE_MARK;
@@ -222,6 +320,35 @@ static void send_note(struct repair *repair, uint64_t now_ns)
         note.payload = repair->fragment;
     }
     task_note(repair->post->task, &note);
+}
+
+/* Other repairs may take the room of a hollow handoff first. Then the next LOOK counts it. */
+static void await_note(struct repair *repair, struct store_txn *txn, const struct stored_register *held,
+                       uint64_t now_ns)
+{
+    const struct mend *mend = &repair->mend;
+    const struct stored_entry *stored = find_entry(held, mend->entry.tag);
+    drop_result(repair);
+    if (mend->handoff.bits ? stored && needs_rebuild(txn, held, stored, mend->handoff)
+                           : lack_of(repair, held) != LACK_NOTHING) {
+        if (now_ns >= repair->until_ns && repair->is_unmarking)
+            end_with_rest(repair);
+        else if (now_ns >= repair->until_ns)
+            end(repair, repair->lack);
+        return;
+    }
+    if (mend->handoff.bits ? store_handoff_find(held, mend->entry.tag, mend->handoff) != NULL : !repair->is_unmarking) {
+        repair->stored_count++;
+        repair->stored_bytes += repair->noted_bytes;
+    }
+    const struct stored_entry *flawed = find_flawed(held, TAG_ZERO);
+    repair->hollow = (struct voters){0};
+    if (!flawed)
+        end_with_rest(repair);
+    else if (repair->note_count >= NOTE_COUNT_MAX)
+        end(repair, flaw_of(held, flawed));
+    else
+        look_at(repair, TAG_ZERO, flaw_of(held, flawed));
 }
 
 void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_ns)
@@ -239,16 +366,11 @@ void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_n
         end(repair, error == AREG_ECORRUPT ? LACK_BAD_RECORD : repair->lack);
         return;
     }
-    const enum lack_kind lack = lack_of(repair, &held);
-    if (!is_storing) {
-        repair->lack = lack;
-        choose_step(repair, txn, &held);
-        if (repair->step == REPAIR_STORE)
-            send_note(repair, now_ns);
+    if (is_storing) {
+        await_note(repair, txn, &held, now_ns);
         return;
     }
-    drop_result(repair);
-    repair->has_stored = lack == LACK_NOTHING && !repair->is_unmarking;
-    if (lack == LACK_NOTHING || now_ns >= repair->until_ns)
-        end(repair, repair->is_unmarking ? LACK_NOTHING : lack);
+    choose_step(repair, txn, &held);
+    if (repair->step == REPAIR_STORE)
+        send_note(repair, now_ns);
 }

@@ -6,6 +6,9 @@
  *    v |
  *   COMPLETE                                  a stat, once: a decided configuration takes only complete values
  *
+ * These steps rebuild one fragment. They repeat for each hollow or damaged handoff, and for each newer entry with such
+ * a flaw, since its write may still complete. The host's own fragment comes last, because storing it removes the mark.
+ *
  * A host that has the fragment also confirms its tag and drops needless handoffs, if the code has them.
  * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
  * Each step is DUE, then RUNNING, then ANSWERED. STORE runs from its note until the store shows the result.
@@ -42,15 +45,21 @@ struct repair {
     struct slice key;        /* counted */
     struct slice successor;  /* counted; SUCCESSOR: its descriptor */
     enum lack_kind lack;     /* as far as is known; at the end: what remains */
-    bool has_completed;      /* the step COMPLETE is over */
-    bool is_unmarking;       /* STORE removes the mark of `entry` */
-    uint64_t id;             /* RUNNING: of the engine's operation */
-    uint64_t until_ns;       /* STORE: give up then */
-    struct mend mend;        /* the entry's lineage is counted */
-    struct voters listers;   /* the members that list that entry */
-    struct slice fragment;   /* counted, until it is handed to the writer */
-    uint32_t stored_bytes;
-    bool has_stored;
+    bool stays_missing;      /* the value cannot be stored now */
+    struct voters hollow;    /* the positions that stay hollow for lack of room */
+    struct tag current;      /* the value's tag */
+    struct tag newer;        /* the steps are for this entry; zero: for the value */
+    unsigned note_count;
+    bool has_completed;    /* the step COMPLETE is over */
+    bool is_unmarking;     /* STORE removes the mark of `entry` */
+    uint64_t id;           /* RUNNING: of the engine's operation */
+    uint64_t until_ns;     /* STORE: give up then */
+    struct mend mend;      /* the entry's lineage is counted */
+    struct voters listers; /* the members that list that entry */
+    struct slice fragment; /* counted, until it is handed to the writer */
+    uint32_t noted_bytes;  /* its size */
+    unsigned stored_count; /* fragments */
+    uint64_t stored_bytes;
     bool has_handed_back;
 };
 

@@ -172,13 +172,13 @@ static bool choose_register(struct slice key, const struct stored_register *foun
 }
 
 /* The zero tag stands for the whole record. False if memory has run out. */
-static bool report_damage(struct visit *visit, struct slice key, struct tag tag, struct voters handoff)
+static bool report_damage(struct visit *visit, struct slice key, struct tag tag)
 {
     const struct request note = {.kind = MESSAGE_MARK,
                                  .shard = visit->config->shard,
                                  .config = visit->config->id,
                                  .key = key,
-                                 .mark = {.tag = tag, .is_damaged = true, .handoff = handoff}};
+                                 .mark = {.tag = tag, .is_damaged = true}};
     if (!task_note(&visit->scrubber->task, &note))
         return false;
     visit->scrubber->figures.damaged_count++;
@@ -186,24 +186,22 @@ static bool report_damage(struct visit *visit, struct slice key, struct tag tag,
 }
 
 /* False if memory has run out. */
-static bool check_fragment(struct visit *visit, struct slice key, const struct stored_register *found, unsigned index)
+static bool check_fragment(struct visit *visit, struct slice key, const struct stored_entry *stored)
 {
-    const struct stored_entry *stored = store_fragment_at(found, index);
-    const struct voters handoff = index < found->entry_count ? (struct voters){0} : stored->handoffs;
     if (visit->probes[visit->probe_index++].is_intact)
         return true;
     const enum areg_error error = store_fragment_verify(visit->txn, stored);
-    return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag, handoff) : error != AREG_ENOMEM;
+    return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag) : error != AREG_ENOMEM;
 }
 
 static bool check_register(struct slice key, const struct stored_register *found, void *arg)
 {
     struct visit *visit = arg;
     struct scrubber *scrubber = visit->scrubber;
-    if (!found && !report_damage(visit, key, TAG_ZERO, (struct voters){0}))
+    if (!found && !report_damage(visit, key, TAG_ZERO))
         return false;
     for (unsigned i = 0; found && i < store_fragment_count(found); i++)
-        if (!check_fragment(visit, key, found, i))
+        if (!check_fragment(visit, key, store_fragment_at(found, i)))
             return false;
     memcpy(scrubber->after, key.at, key.bytes);
     scrubber->after_bytes = key.bytes;

@@ -1,6 +1,7 @@
 #include "server/tasks/survey.h"
 
 #include "core/minmax.h"
+#include "server/dap/handoff.h"
 
 #include <string.h>
 
@@ -142,6 +143,35 @@ static bool is_agreed(const struct post *post, const struct newest_tags *newest)
     return false;
 }
 
+/* The members whose newest tag is this one or a larger one. They may list it. */
+static struct voters members_from(const struct newest_tags *newest, struct tag tag)
+{
+    struct voters members = {0};
+    for (unsigned i = 0; i < newest->count; i++)
+        if (tag_compare(newest->tags[i], tag) >= 0)
+            members = voters_union(members, newest->senders[i]);
+    return members;
+}
+
+/* The hollow handoffs that a value may depend on. A write that fewer than k members have is not complete. */
+static struct voters find_hollow(const struct survey *survey, const struct post *post, const struct newest_tags *newest,
+                                 const struct stored_register *held)
+{
+    struct voters all = {0};
+    for (const struct stored_entry *stored = held->entries; stored < held->entries + held->entry_count; stored++) {
+        struct voters hollow = handoff_hollow_of(held, stored);
+        if (!hollow.bits || tag_compare(stored->entry.tag, held->confirmed) < 0)
+            continue;
+        for (unsigned i = 0; i < newest->count; i++)
+            if (tag_equal(newest->tags[i], stored->entry.tag))
+                hollow = voters_minus(hollow, newest->senders[i]);
+        const struct voters behind = voters_minus(survey->heard, members_from(newest, stored->entry.tag));
+        if (voters_count(behind) + post->code.k <= post->code.n)
+            all = voters_union(all, hollow);
+    }
+    return all;
+}
+
 /*
  * Whether a repair may find that a handoff is no longer needed, or that an entry which is not confirmed is complete.
  * A queued confirmation needs no repair. Otherwise each member would ask all others about every recent write or move.
@@ -153,10 +183,7 @@ static bool may_hand_back(struct survey *survey, const struct post *post, struct
     for (unsigned i = 0; i < held->entry_count && !survey->is_filling; i++) {
         const struct stored_entry *stored = &held->entries[i];
         const int order = tag_compare(stored->entry.tag, held->confirmed);
-        struct voters ahead = {0}; /* They may list the entry. */
-        for (unsigned j = 0; j < newest->count; j++)
-            if (tag_compare(newest->tags[j], stored->entry.tag) >= 0)
-                ahead = voters_union(ahead, newest->senders[j]);
+        const struct voters ahead = members_from(newest, stored->entry.tag);
         may |= order >= 0 && voters_common(stored->handoffs, ahead).bits;
         may |= order > 0 && voters_count(ahead) == post->code.n &&
                !replica_may_confirm_soon(post->task->host->replica, post->slot, key);
@@ -174,6 +201,12 @@ static enum lack_kind compare_tags(struct survey *survey, const struct post *pos
 {
     struct newest_tags newest;
     take_tags(survey, merged, &newest);
+    const struct voters hollow = find_hollow(survey, post, &newest, held);
+    survey->hollow = voters_union(survey->hollow, hollow);
+    if (hollow.bits) {
+        survey->awaits_members = true;
+        return LACK_HOLLOW;
+    }
     for (unsigned i = 0; i < newest.count && !survey->is_filling; i++)
         if (!post_covers(post, held, newest.tags[i]))
             return LACK_MISSING;

@@ -43,8 +43,9 @@ struct survey {
     struct slice after;       /* the page begins after this key */
     struct slice first_after; /* the same, of the first page in which the count has found something */
     bool has_found;
-    bool awaits_repairs; /* a member is up, and still needs a handoff of this host */
-    bool awaits_members; /* this host has a handoff that may be needed, such as for a member that has not answered */
+    struct voters hollow; /* the positions of the hollow handoffs so far */
+    bool awaits_repairs;  /* a member is up, and still needs a handoff of this host */
+    bool awaits_members;  /* this host has a handoff that may be needed, such as for a member that has not answered */
     bool has_more;
     struct slice page_end;
     struct voters heard; /* the members that have sent a page */

@@ -3,6 +3,7 @@
 #define SERVER_TASKS_TASK_STATUS_H
 
 #include "core/buffer.h"
+#include "core/code.h"
 #include "core/limits.h"
 
 #include <stdbool.h>
@@ -39,7 +40,8 @@ enum lack_kind {
     LACK_NOTHING,
     LACK_DOUBT,      /* perhaps nothing, but the members differ so much that the value may be lost; never reported */
     LACK_MISSING,    /* it does not have the value's entry */
-    LACK_DAMAGED,    /* its fragment fails the checksum */
+    LACK_HOLLOW,     /* a handoff has no bytes, and its member needs it */
+    LACK_DAMAGED,    /* its fragment or a handoff fails the checksum */
     LACK_BAD_RECORD, /* the record is corrupt, and no repair may replace it */
     LACK_LOST,       /* the members that serve have too few intact fragments or records */
     LACK_COUNT,
@@ -78,6 +80,9 @@ struct reported_lacks {
     uint32_t shard;
     bool is_catching_up;       /* the first survey since the host's start has not ended */
     uint64_t missing_since_ns; /* 0: no repair has found anything missing */
+    struct voters hollow;      /* the positions of the hollow handoffs */
+    bool is_unchecked;         /* the disk may have marks or hollow handoffs that are not counted yet, */
+    uint32_t unchecked_index;  /* in configurations from this index on */
     uint64_t counts[LACK_COUNT];
 };
 

@@ -70,9 +70,8 @@ static bool is_key(const struct usage *self, struct slice key, const struct entr
 static bool count_register(struct slice key, const struct stored_register *found, void *arg)
 {
     struct usage *self = arg;
-    for (uint32_t i = 0; found && i < found->entry_count; i++)
-        self->part.fragment_bytes +=
-            found->entries[i].fragment_bytes * (1 + (uint64_t)voters_count(found->entries[i].handoffs));
+    for (uint32_t i = 0; found && i < store_fragment_count(found); i++)
+        self->part.fragment_bytes += store_fragment_at(found, i)->fragment_bytes;
     const struct entry *newest = found && found->entry_count > 0 ? &found->entries[found->entry_count - 1].entry : NULL;
     if (newest && !(newest->flags & ENTRY_TOMBSTONE)) {
         self->part.key_count += is_key(self, key, newest);

@@ -192,6 +192,7 @@ void lack_print_json(struct json_writer *json, const char *name, struct lack lac
     json_begin_object(json, name);
     json_uint(json, "damaged", lack.damaged_count);
     json_uint(json, "missing", lack.missing_count);
+    json_uint(json, "hollow", lack.hollow_count);
     json_uint(json, "bad_records", lack.bad_record_count);
     json_uint(json, "lost", lack.lost_count);
     json_end_object(json);

@@ -170,6 +170,12 @@ static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack la
         fprintf(to, "; it rebuilds them %s%s\n", is_full ? "when it has room" : "from the other members",
                 lack.damaged_count > 0 ? ". Check its disk" : "");
     }
+    if (lack.hollow_count > 0)
+        fprintf(to,
+                "warning: %s had no room for the handoffs of %" PRIu64
+                " register%s, so fewer hosts may fail; give it more space, or let the members that are full or down "
+                "catch up\n",
+                id, lack.hollow_count, lack.hollow_count == 1 ? "" : "s");
     if (lack.bad_record_count > 0)
         fprintf(to, "warning: %s has corrupt records, and does not answer for %" PRIu64 " register%s; check its disk\n",
                 id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s");

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 static const char DAMAGED[] = "\"0\":{\"damaged\":1}";
+static const char MISSING[] = "\"0\":{\"missing\":1,\"missing_s\":60}";
 static const char BAD_RECORD[] = "\"0\":{\"bad_records\":1}";
 static const char LOST[] = "\"0\":{\"lost\":1}";
 static const char FULL[] = "\"store\":{\"free_bytes\":0}";
@@ -84,7 +85,7 @@ static void with_every_code_lacking_members_count_as_if_they_lacked_the_same_val
         const uint32_t all = voters_all(code.n).bits;
         for (uint32_t lacking = 1; lacking <= all; lacking++) {
             set_each(~lacking, "", "");
-            set_each(lacking, DAMAGED, "");
+            set_each(lacking, MISSING, "");
             bool survives = true;
             for (unsigned i = 0; i < code.n; i++) {
                 const uint32_t others = all & ~(1u << i);
@@ -95,6 +96,44 @@ static void with_every_code_lacking_members_count_as_if_they_lacked_the_same_val
             assert_int_equal(judge(0).health, survives ? HEALTH_DEGRADED : HEALTH_AT_RISK);
         }
     }
+}
+
+/* The write may have reached only a quorum, and the other members need not have noticed that. */
+static void with_every_code_a_member_with_damage_counts_like_one_that_is_down(void **state)
+{
+    (void)state;
+    for (unsigned c = 0; code_sample(c); c++) {
+        health_with(code_sample(c), 1, DAMAGED);
+        const struct code code = cluster.shards[0].current.code;
+        const int spare_count = code_spare_count(code, voters_minus(voters_all(code.n), voters_only(0)));
+        assert_int_equal(judge(0).read_spare_count, spare_count < 0 ? 0 : spare_count);
+    }
+    assert_int_equal(health_with("rs:5,3", 1, DAMAGED), HEALTH_AT_RISK);
+    assert_int_equal(stop(0x02), SHORTAGE_FRAGMENTS);
+    assert_int_equal(stop(0x01), SHORTAGE_NONE);
+}
+
+static void a_member_that_has_not_counted_its_damage_may_have_some(void **state)
+{
+    (void)state;
+    assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"is_catching_up\":true,\"unchecked_from\":0}"), HEALTH_AT_RISK);
+    assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"is_catching_up\":true}"), HEALTH_DEGRADED);
+    assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"unchecked_from\":9}"), HEALTH_GOOD); /* a lost proposal */
+}
+
+static void hollow_handoffs_count_once_against_the_member_that_they_stand_for(void **state)
+{
+    (void)state;
+    static const char HOLLOW[] = "\"0\":{\"hollow\":7,\"hollow_positions\":1}";
+    assert_int_equal(health_with("ec:3+2", 0x0E, HOLLOW), HEALTH_DEGRADED);
+    assert_int_equal(judge(0).read_spare_count, 1);
+    assert_int_equal(judge(0).current.lacking.bits, 1);
+    cluster.hosts[0].is_up = false;
+    assert_int_equal(judge(0).read_spare_count, 1);
+    assert_int_equal(health_with("ec:2+1", 0x02, HOLLOW), HEALTH_AT_RISK);
+    assert_int_equal(stop(0x04), SHORTAGE_FRAGMENTS);
+    assert_int_equal(stop(0x02), SHORTAGE_NONE);
+    assert_int_equal(stop(0x01), SHORTAGE_NONE);
 }
 
 static void a_member_with_corrupt_records_counts_against_the_quorum_but_never_stops_it(void **state)
@@ -151,6 +190,9 @@ int main(void)
         cmocka_unit_test(a_missing_fragment_counts_after_a_minute_and_all_else_at_once),
         cmocka_unit_test(shards_that_a_host_does_not_list_have_what_it_sums_up),
         cmocka_unit_test(with_every_code_lacking_members_count_as_if_they_lacked_the_same_value),
+        cmocka_unit_test(with_every_code_a_member_with_damage_counts_like_one_that_is_down),
+        cmocka_unit_test(a_member_that_has_not_counted_its_damage_may_have_some),
+        cmocka_unit_test(hollow_handoffs_count_once_against_the_member_that_they_stand_for),
         cmocka_unit_test(a_member_with_corrupt_records_counts_against_the_quorum_but_never_stops_it),
         cmocka_unit_test(values_that_are_lost_already_keep_no_host_from_stopping),
         cmocka_unit_test(a_full_host_may_stop_while_a_quorum_remains),

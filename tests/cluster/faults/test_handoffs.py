@@ -1,0 +1,96 @@
+"""Handoffs outlast a change beside a full host, or are counted and restored (docs/internals/protocol.md)."""
+
+import json
+import unittest
+
+import harness
+from harness import must, wait_until
+from library import areg
+
+MIB = 1 << 20
+COUNT = 12
+REFUSED = 9
+
+
+class BesideAFullHost(unittest.TestCase):
+    """ec:2+1 on s1 to s3, with fragments of 1 MiB."""
+
+    def flags(self, host, quota_mib):
+        settings = self.cluster.dir / f"{host}.conf"
+        settings.write_text(f'storage = {{ quota = "{quota_mib} MiB"; }};\n')
+        return ["-c", str(settings)]
+
+    def start(self, quotas_mib, **options):
+        cluster = self.cluster = self.enterContext(harness.Clients("handoffs"))
+        cluster.addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in quotas_mib}
+        cluster.ids, genesis = list(quotas_mib), cluster.dir / "genesis.conf"
+        harness.write_genesis(genesis, cluster.addresses, code="ec:2+1", **options)
+        if cluster.is_secure:
+            harness.write_keys(cluster.dir, cluster.addresses)
+        cluster.seeds, self.hosts, self.metrics = cluster.where(), {}, f"127.0.0.1:{harness.free_port()}"
+        for host, address in cluster.addresses.items():
+            flags = ["--sync", "none", *self.flags(host, quotas_mib[host])]
+            flags += harness.key_flags(cluster.dir, host) if cluster.is_secure else []
+            flags += ["--metrics", self.metrics] if host == "s2" else []
+            self.hosts[host] = self.enterContext(harness.Aregd(genesis, host, cluster.dir / host, address, *flags))
+        wait_until(lambda: cluster.reconfig("status").returncode == 0, 30, "every host serves")
+        self.client, chance = self.enterContext(areg.Client(cluster.seeds, timeout=30)), harness.seeded_random()
+        self.values = {f"key{number}": chance.randbytes(2 * MIB) for number in range(COUNT)}
+        for key, value in self.values.items():
+            self.client[key] = value
+
+    def replace(self, host, quota_mib, *flags):
+        self.hosts["s4"] = self.enterContext(harness.Newcomer(self.cluster, "s4", *self.flags("s4", quota_mib)))
+        return self.cluster.reconfig("apply", "replace", host, self.hosts["s4"].word, *flags)
+
+    def set_quota(self, host, quota_mib):
+        self.hosts[host].set_quota(self.cluster.dir / f"{host}.conf", f"{quota_mib} MiB")
+        wait_until(lambda: self.shown(host)["status"]["store"]["quota_bytes"] == quota_mib * MIB, 10, "the quota is set")
+
+    def shown(self, host):
+        return next(row for row in json.loads(self.cluster.reconfig("status", "--json").stdout)["hosts"]
+                    if row["id"] == host)  # fmt: skip
+
+    def assert_readable_without(self, host):
+        self.hosts[host].kill()
+        self.assertEqual([key for key, value in self.values.items() if self.client.get(key) != value], [])
+
+    def test_a_change_keeps_the_handoffs_and_the_quota_and_a_scrub_rebuilds_a_rotten_handoff(self):
+        self.start({"s1": 4, "s2": 26, "s3": 64}, transactional=True)
+        must(self.replace("s3", 64))
+        self.assertEqual(self.shown("s2")["lacks"]["hollow"], 0)
+        self.assertEqual(self.shown("s2")["status"]["repair"]["fragments"], 0)
+        self.assertLessEqual(self.shown("s1")["status"]["store"]["fragment_bytes"], 4 * MIB)
+        self.hosts["s2"].stop()
+        self.assertEqual(harness.rot(self.cluster.dir / "s2" / "fragments", self.values[f"key{COUNT - 1}"][:32]), 1)
+        self.hosts["s2"].start()
+        wait_until(lambda: b"3 of 3 members up" in self.cluster.reconfig("status").stdout, 30, "s2 serves")
+        self.cluster.reconfig("scrub", "s2")
+        self.assertEqual(self.shown("s2")["status"]["scrub"]["damaged"], 1)
+        self.assert_readable_without("s4")
+
+    def test_hollow_handoffs_lower_the_tolerance_until_they_are_filled(self):
+        self.start({"s1": 64, "s2": 64, "s3": 64})
+        wait_until(lambda: self.shown("s2")["status"]["store"]["handoff_bytes"] == 0, 30, "no member is late")
+        self.set_quota("s2", COUNT + 3)
+        result = self.replace("s1", 4, "--force")
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn(b"s2 had no room for handoffs", result.stderr)
+        status = self.cluster.reconfig("status").stdout
+        self.assertIn(b"tolerates the loss of 0 more", status)
+        self.assertRegex(status, rb"warning: s2 had no room for the handoffs of \d+ registers")
+        self.assertRegex(self.cluster.reconfig("scrub").stdout, rb"s2 .* \d+ with a hollow handoff")
+        self.assertEqual(self.cluster.reconfig("ok-to-stop", "s3").returncode, REFUSED)
+
+        def metric(*words):
+            return [value for name, value in harness.scrape(self.metrics).items() if all(w in name for w in words)]
+
+        wait_until(lambda: metric('member="s2"', "lacks_fragments") == [1], 30, "the metrics name s2")
+        self.assertEqual(metric("pool_read_tolerance", "default"), [0])
+        self.set_quota("s2", 64)
+        wait_until(lambda: self.shown("s2")["lacks"]["hollow"] == 0, 30, "s2 fills its handoffs by itself")
+        self.assert_readable_without("s3")
+
+
+if __name__ == "__main__":
+    harness.main()
