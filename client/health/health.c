@@ -143,10 +143,12 @@ static bool count_config(struct shard_health *health, struct code code, struct c
 {
     const struct voters roomy = voters_minus(members.up, members.full);
     const struct voters doubtful = voters_union(members.cut_off, members.silent);
+    /* A value counts as lost only until the members that have it return. That report hides the flaw. */
+    const struct voters flawed = voters_union(members.flawed, members.losing);
     const int fragment_spare_count = (int)voters_count(whole_holders(code, members)) - code.k;
     health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
     health->read_spare_count =
-        least(health->read_spare_count, count_spare(code, members.up, voters_union(doubtful, members.flawed)));
+        least(health->read_spare_count, count_spare(code, members.up, voters_union(doubtful, flawed)));
     health->read_spare_count = least(health->read_spare_count, fragment_spare_count < 0 ? 0 : fragment_spare_count);
     health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;

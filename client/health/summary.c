@@ -22,7 +22,7 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
             [PROBLEM_CANNOT_REACH] = is_cut,
             [PROBLEM_FULL] = state == MEMBER_UP && findings.is_full,
             [PROBLEM_CATCHING_UP] = lack.is_catching_up,
-            [PROBLEM_LACKS_FRAGMENTS] = !lack.is_catching_up && lack.damaged_count + lack.missing_count > 0,
+            [PROBLEM_LACKS_FRAGMENTS] = !lack.is_catching_up && lack_repairable_count(lack) > 0,
             [PROBLEM_CORRUPT_RECORDS] = lack.bad_record_count > 0,
         }};
     if (state == MEMBER_SILENT && host->status.has_lost_data)

@@ -62,7 +62,7 @@ class BesideAFullHost(unittest.TestCase):
         self.assertEqual(self.shown("s2")["status"]["repair"]["fragments"], 0)
         self.assertLessEqual(self.shown("s1")["status"]["store"]["fragment_bytes"], 4 * MIB)
         self.hosts["s2"].stop()
-        self.assertEqual(harness.rot(self.cluster.dir / "s2" / "fragments", self.values[f"key{COUNT - 1}"][:32]), 1)
+        self.assertEqual(harness.rot(self.cluster.dir / "s2" / "fragments", self.values[f"key{COUNT // 2}"][:32]), 1)
         self.hosts["s2"].start()
         wait_until(lambda: b"3 of 3 members up" in self.cluster.reconfig("status").stdout, 30, "s2 serves")
         self.cluster.reconfig("scrub", "s2")

@@ -150,6 +150,7 @@ static void values_that_are_lost_already_keep_no_host_from_stopping(void **state
 {
     (void)state;
     assert_int_equal(health_with("rs:5,3", 0x0F, LOST), HEALTH_STOPPED);
+    assert_int_equal(judge(0).read_spare_count, 0);
     assert_int_equal(stop(0x01), SHORTAGE_NONE);
     assert_int_equal(stop(0x10), SHORTAGE_NONE);
     assert_int_equal(stop(0x11), SHORTAGE_MEMBERS);
