@@ -303,7 +303,7 @@ static double zero_if_unknown(double share)
     return share < 0 ? 0 : share;
 }
 
-/* A change takes no handoffs along. */
+/* Handoffs stay with their hosts in a change, so no member receives them. */
 static struct status_number without_handoffs(const struct host_asked *host, struct status_number bytes)
 {
     bytes.value -= u64_min(host->status.handoff_bytes.value, bytes.value);

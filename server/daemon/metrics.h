@@ -261,8 +261,8 @@ static const struct metric METRICS[] = {
     COUNTER(FIGURE_REPAIR_FRAGMENTS, "", repair.counters.fragment_count, "fragments rebuilt"),
     COUNTER("repair.bytes", "bytes", repair.counters.fragment_bytes, "size of the rebuilt fragments"),
     JSON(FIGURE_REPAIR_SHARDS, repair_shards, "for each shard in which the host lacks something: `is_catching_up`, "
-        "`missing_s`, and the numbers of `missing`, `damaged`, `lost` and `bad_records`; `*` sums up the shards "
-        "after the first 16"),
+        "`missing_s`, the numbers of `missing`, `damaged`, `lost` and `bad_records`, and where they apply `hollow`, "
+        "`hollow_positions` and `unchecked_from`; `*` sums up the shards after the first 16"),
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, `state`, and in an object pool `object`; empty for the roles `read` and `write`"),
     GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL, intents, and names with garbage"),

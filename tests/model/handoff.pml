@@ -54,8 +54,10 @@ bool is_passed;     /* A granted claim with a larger ballot has found a T0 below
 hidden byte keeps_k_fragments, claim_finds_tag, read_finds_tag, read_decodes, is_known_rightly;
 #define check(name, condition) name = (condition); assert(name)
 
+/* Any two members have their own two positions. So a hollow handoff matters only if its own member is one of them. */
+#define has_own_two(x, y) (((member[x].mask | member[y].mask) & (own(x) | own(y))) == (own(x) | own(y)))
 /* Until t is superseded, only a forced trim reaches it. */
-#define suffice(x, y) (has_k(member[x].mask | member[y].mask) || member[x].trimmed >= T || member[y].trimmed >= T)
+#define suffice(x, y) (has_own_two(x, y) || member[x].trimmed >= T || member[y].trimmed >= T)
 
 inline check_state() {
     check(claim_finds_tag, !(is_complete && is_passed));
