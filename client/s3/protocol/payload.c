@@ -1,6 +1,7 @@
 #include "client/s3/protocol/payload.h"
 
 #include "client/s3/protocol/plant.h"
+#include "core/minmax.h"
 #include "core/text/units.h"
 
 /* ---------------------------------------------------------------- the payload */
@@ -35,6 +36,13 @@ static enum s3_error choose_decoder(struct payload *payload, const struct head *
     return hasher_begin(&payload->hasher, ALGORITHM_SHA256) ? S3_OK : S3_NO_MEMORY;
 }
 
+/* `text` may be NULL. */
+static bool parse_length(const char *text, uint64_t *bytes)
+{
+    *bytes = LENGTH_UNKNOWN;
+    return !text || (units_parse_count(text, bytes) == AREG_OK && *bytes != LENGTH_UNKNOWN);
+}
+
 enum s3_error payload_init(struct payload *payload, const struct head *head, struct signature *signature)
 {
     const enum s3_error error = choose_decoder(payload, head, signature);
@@ -49,16 +57,17 @@ enum s3_error payload_init(struct payload *payload, const struct head *head, str
         payload->is_chunked = false;
         length = NULL;
     }
-    if (!length && !transfer && !payload->is_chunked)
-        length = payload_is_sent(head) ? head_header(head, "content-length") : "0";
-    payload->bytes = LENGTH_UNKNOWN;
-    if (length && (units_parse_count(length, &payload->bytes) != AREG_OK || payload->bytes == LENGTH_UNKNOWN))
+    /* HTTP ignores Content-Length beside Transfer-Encoding. But it may be signed, as the limit of an upload. */
+    const char *content = payload_is_sent(head) ? head_header(head, "content-length") : "0";
+    if (!parse_length(content, &payload->content_bytes) ||
+        !parse_length(length || payload->is_chunked ? length : content, &payload->bytes))
         return S3_WRONG_LENGTH;
     return S3_OK;
 }
 
 enum s3_error payload_take(struct payload *payload, struct slice *input, struct slice *data)
 {
+    const size_t given_bytes = input->bytes;
     enum s3_error error = S3_OK;
     if (payload->is_chunked) {
         error = chunks_take(&payload->chunks, input, data);
@@ -68,7 +77,8 @@ enum s3_error payload_take(struct payload *payload, struct slice *input, struct 
         hasher_add(&payload->hasher, *data);
     }
     payload->taken_bytes += data->bytes;
-    return payload->taken_bytes > payload->bytes ? S3_WRONG_LENGTH : error;
+    payload->input_bytes += given_bytes - input->bytes;
+    return payload->taken_bytes > u64_min(payload->bytes, payload->content_bytes) ? S3_WRONG_LENGTH : error;
 }
 
 enum s3_error payload_end(struct payload *payload, struct digests *digests)
@@ -78,6 +88,10 @@ enum s3_error payload_end(struct payload *payload, struct digests *digests)
     if (error)
         return error;
     if (payload->bytes != LENGTH_UNKNOWN && payload->taken_bytes != payload->bytes)
+        return S3_WRONG_LENGTH;
+    /* With both kinds of chunks, the length may have been set before the framing of S3 was added. */
+    if (payload->content_bytes != LENGTH_UNKNOWN && payload->content_bytes != payload->input_bytes &&
+        payload->content_bytes != payload->taken_bytes)
         return S3_WRONG_LENGTH;
     if (payload->is_chunked && payload->chunks.trailer.algorithm && !S3_PLANTED("s3-trailer-ignored"))
         digests->checksum = payload->chunks.trailer;

@@ -12,6 +12,8 @@
 struct payload {
     uint64_t bytes; /* as announced, without the framing; or LENGTH_UNKNOWN */
     uint64_t taken_bytes;
+    uint64_t content_bytes; /* Content-Length, or LENGTH_UNKNOWN */
+    uint64_t input_bytes;   /* so far, with the framing of S3 */
     bool is_chunked;
     struct chunks chunks;
     struct checksum sha256;
