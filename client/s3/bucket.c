@@ -116,11 +116,13 @@ enum areg_error bucket_mark(struct request *request, struct bucket *bucket)
     return areg_object_update(request->client, key, record_name(bucket->name, key), &options);
 }
 
-enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document)
+enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document, step_fn *check)
 {
     struct bucket *bucket = &request->bucket;
     enum s3_error error = S3_OK;
     for (uint64_t since_ns = 0; !error;) {
+        if (check && (error = check(request)))
+            return error;
         if (slice_equal(bucket_setting(bucket, setting), document) && !bucket_has_lost(bucket, setting))
             return S3_OK;
         if (!bucket_set(bucket, setting, document))
@@ -177,4 +179,21 @@ enum s3_error bucket_list(struct request *request, struct areg_object_query quer
         if (error || !filter.goes_on || query.limit == 0 || filter.count < query.limit)
             return request_outcome(request, error);
     }
+}
+
+static bool note_object(const struct areg_object_info *info, void *has_object)
+{
+    (void)info;
+    *(bool *)has_object = true;
+    return false;
+}
+
+enum s3_error bucket_check_empty(struct request *request, enum s3_error refusal)
+{
+    const size_t bytes = strlen(request->name);
+    const struct areg_object_query query = {
+        .prefix = request->name, .prefix_bytes = bytes, .start = request->name, .start_bytes = bytes, .limit = 1};
+    bool has_object = false;
+    const enum s3_error error = bucket_list(request, query, note_object, &has_object);
+    return has_object ? refusal : error;
 }

@@ -22,8 +22,9 @@ enum s3_error bucket_confirm(struct request *request, struct bucket *bucket);
 enum areg_error bucket_write(struct request *request, struct bucket *bucket, const struct areg_id *base);
 /** Mark the record as deleting, if it is still this one. It keeps its id, and full hosts allow that. */
 enum areg_error bucket_mark(struct request *request, struct bucket *bucket);
-/** Change one setting of the request's bucket. An empty document deletes it. */
-enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document);
+/** Change one setting of the request's bucket. An empty document deletes it. `check` may refuse each state of the
+ * record that would be replaced, or is NULL. */
+enum s3_error bucket_change(struct request *request, enum setting setting, struct slice document, step_fn *check);
 /** Delete the record, if it is still this one. */
 enum areg_error bucket_erase(struct request *request, const struct bucket *bucket);
 
@@ -34,5 +35,7 @@ bool bucket_holds(const struct bucket *bucket, const struct areg_object_info *in
  * is reached first, the listing begins again without it.
  */
 enum s3_error bucket_list(struct request *request, struct areg_object_query query, areg_object_fn *each, void *arg);
+/** Returns `refusal` if the bucket has a longer key that begins with the request's key. */
+enum s3_error bucket_check_empty(struct request *request, enum s3_error refusal);
 
 #endif

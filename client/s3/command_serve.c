@@ -239,6 +239,7 @@ static enum areg_error start(struct service *service)
     note_probe(service, error);
     if (secret_generate(&first_id, sizeof first_id))
         gateway->next_request_id = first_id;
+    gateway->endpoint = service->endpoint;
     gateway->is_encrypted = areg_has_value_keys(service->client);
     if (log_start(&gateway->log) == AREG_OK && expirer_start(gateway, service->day_ms / 1000))
         service->server = server_open(gateway, fd, service->tls);

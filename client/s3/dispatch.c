@@ -9,10 +9,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
-/* A body can take days, so the rights of a request that is older than this are checked again. */
-#define RIGHTS_NS_MAX (SECOND / 10)
-
-enum { XML_BYTES_MAX = 2 << 20, LISTING_BYTES = 8 << 20 };
+enum { XML_BYTES_MAX = 2 << 20 };
 
 /* ---------------------------------------------------------------- memory and handles */
 
@@ -31,11 +28,9 @@ static enum s3_error attach(struct request *request)
 {
     const struct operation *operation = request->operation;
     enum s3_error error = take_handle(request, operation->lists ? LISTING_BYTES : WORK_BYTES);
-    const bool is_first = request->bucket.id == 0;
-    if (error || operation->action == ACTION_NONE || (!is_first && clock_now_ns() < request->begin_ns + RIGHTS_NS_MAX))
-        return error;
-    error = is_first ? bucket_read(request, request->head.bucket, &request->bucket)
-                     : bucket_confirm(request, &request->bucket);
+    if (error || operation->action == ACTION_NONE || request->bucket.id != 0)
+        return error ? error : access_confirm(request);
+    error = bucket_read(request, request->head.bucket, &request->bucket);
     return error ? error : access_authorize(request);
 }
 

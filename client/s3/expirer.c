@@ -19,7 +19,7 @@ enum {
 
 struct candidate {
     char name[AREG_NAME_BYTES_MAX + 1];
-    struct areg_id id;
+    struct areg_object_info listed; /* only its id and time */
     struct areg_call *call;
 };
 
@@ -91,11 +91,13 @@ static struct lifecycle_subject subject_of(const struct pass *pass, const struct
 
 /* ---------------------------------------------------------------- objects */
 
-/* It names the listed id, and the metadata in which it has found the tags. So any write since then saves the object. */
+/* It names the listed id and time, and the metadata in which it has found the tags. So any write since then saves the
+ * object. */
 static enum areg_error begin_delete(struct pass *pass, struct candidate *candidate)
 {
     struct areg_client *client = pass->worker.client;
-    struct areg_object_options options = {.base = S3_PLANTED("s3-expiry-blind") ? NULL : &candidate->id};
+    struct areg_object_options options = {.struct_bytes = sizeof options,
+                                          .unchanged = S3_PLANTED("s3-expiry-blind") ? NULL : &candidate->listed};
     const struct areg_call_request request = {.kind = AREG_CALL_OBJECT_DELETE,
                                               .key = candidate->name,
                                               .key_bytes = strlen(candidate->name),
@@ -141,7 +143,7 @@ static bool take_object(const struct areg_object_info *info, void *arg)
     if (lifecycle_expiry_s(pass->rule, subject_of(pass, info), pass->gateway->expirer.day_s) > pass->now_s)
         return goes_on(pass);
     struct candidate *candidate = &pass->candidates[pass->candidate_count++];
-    *candidate = (struct candidate){.id = info->id};
+    *candidate = (struct candidate){.listed = {.id = info->id, .time_ms = info->time_ms}};
     text_copy(candidate->name, sizeof candidate->name, slice_borrow(info->name, info->name_bytes));
     if (pass->candidate_count == BATCH_COUNT)
         delete_candidates(pass);

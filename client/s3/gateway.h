@@ -16,7 +16,8 @@
 #include <stdatomic.h>
 
 struct gateway {
-    const char *domain; /* NULL: buckets are only in paths */
+    const char *domain;   /* NULL: buckets are only in paths */
+    const char *endpoint; /* its URL */
     unsigned idle_s;
     bool is_encrypted; /* it has value keys */
     struct log log;

@@ -144,6 +144,35 @@ FILE *reply_xml(struct request *request, const char *opening)
     return request->reply.body.file;
 }
 
+/* A client that forges these headers of a proxy only changes its own reply. */
+static bool is_https(const struct request *request)
+{
+    const char *scheme = head_header(&request->head, "x-forwarded-proto");
+    const char *forwarded = head_header(&request->head, "forwarded");
+    const char *item = forwarded ? strcasestr(forwarded, "proto=") : NULL;
+    if (!scheme && item)
+        scheme = item + strlen("proto=");
+    return text_begins(scheme ? scheme + (scheme[0] == '"') : request->gateway->endpoint, "https");
+}
+
+void reply_print_url(const struct request *request, FILE *to)
+{
+    const struct head *head = &request->head;
+    const char *host = head_header(head, "host");
+    if (host && host[0]) {
+        fputs(is_https(request) ? "https://" : "http://", to);
+        uri_print(to, slice_of_text(host), ":[]");
+    } else {
+        fputs(request->gateway->endpoint, to);
+    }
+    if (!head->is_virtual)
+        fprintf(to, "/%s", head->bucket);
+    fputc('/', to);
+    /* A browser would resolve these segments, and ask for another key. */
+    const bool has_dots = list_has(head->key, '/', ".") || list_has(head->key, '/', "..");
+    uri_print(to, slice_of_text(head->key), has_dots ? "" : "/");
+}
+
 /* Details from the cluster name its hosts, which strangers need not see. */
 void reply_print_error(const struct request *request, enum s3_error error)
 {

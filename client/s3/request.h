@@ -19,6 +19,7 @@
 enum {
     SMALL_BYTES_MAX = 256 << 10, /* such a body is kept whole, so that a slow client holds no handle */
     WORK_BYTES = 1 << 20,        /* a handle, and the copies of a small object */
+    LISTING_BYTES = 8 << 20,     /* a handle, and pages of many shards */
     PIECE_BYTES = 4 << 20,
     WINDOW_COUNT = 2, /* the pieces that a stream has under way; clients run several streams */
     PAGE_COUNT_MAX = 1000,
@@ -42,6 +43,7 @@ struct source {
     struct areg_call *call;
     const struct areg_object_info *info;
     struct s3_label label;
+    size_t part_count;       /* that clients see: none after a copy to itself */
     struct slice shown_tags; /* empty unless the request may read them */
     char etag[ETAG_TEXT_BYTES];
     struct range left;
@@ -52,6 +54,13 @@ struct source {
 struct writer {
     struct areg_call *call;
     size_t filled_bytes; /* of the call's room, and not given to it yet */
+};
+
+/** See operations/copy.c. */
+struct copy {
+    enum { COPY_WRITES, COPY_HASHES, COPY_SAMPLES } mode; /* what it does with the source's data */
+    enum algorithm algorithm;                             /* that the request names */
+    uint64_t conflict_ns;                                 /* for request_back_off() */
 };
 
 /** See transfer.h. */
@@ -83,13 +92,16 @@ struct request {
     struct post *post; /* of a form upload */
     struct metadata metadata;
     bool asks_for_encryption;
-    const char *acl; /* that it asks for its object; or NULL */
+    const char *acl;                   /* that it asks for its object; or NULL */
+    bool is_public;                    /* its object gets the ACL public-read */
+    struct areg_object_info committed; /* only the id, size and time of that object */
 
     struct areg_client *client;
     uint64_t generation;       /* of the handles, when it took that one */
     struct reservation lacked; /* see request_reserve() */
     struct writer writer;
     struct source source;
+    struct copy copy;
     struct transfer transfer;
     struct reply reply;
 };
@@ -130,6 +142,8 @@ void reply_header(struct request *request, const char *name, const char *format,
     __attribute__((format(printf, 3, 4)));
 /** Begin the reply's document with this text. Returns the body. */
 FILE *reply_xml(struct request *request, const char *opening);
+/** Print the URL of the request's object. It needs no escapes in XML or in a header. */
+void reply_print_url(const struct request *request, FILE *to);
 /** Print the elements Code and Message. */
 void reply_print_error(const struct request *request, enum s3_error error);
 /** Print the whole element Error. */

@@ -15,15 +15,23 @@ enum s3_error source_open(struct request *request, const char *bucket_name, cons
         return S3_KEY_TOO_LONG;
     const struct lookup lookup = lookup_begin(request, name);
     source->call = lookup.call;
-    enum s3_error error = bucket_read(request, bucket_name, bucket);
-    error = error || action == ACTION_NONE ? error : access_check(request, bucket, action, key);
+    const enum s3_error error = bucket_read(request, bucket_name, bucket);
     if (error)
         return error;
+    /* The request's rights are from the former bucket of this name. */
+    if (text_is(bucket->name, request->bucket.name) && bucket->id != request->bucket.id)
+        return S3_NO_BUCKET;
+    const enum s3_error denial = action == ACTION_NONE ? S3_OK : access_check(request, bucket, action, key);
+    if (denial && (action != ACTION_GET || acl_of_bucket(bucket) == ACL_PRIVATE))
+        return denial;
     const enum areg_error outcome = request_await(request, lookup.error, lookup.call);
     if (outcome)
         return outcome == AREG_ENOTFOUND ? S3_NO_KEY : request_call_outcome(request, outcome, lookup.call);
     source->info = lookup.call->object;
     source->label = label_of(source->info);
+    if (denial && !source->label.is_public)
+        return denial;
+    source->part_count = source->label.part_count > 0 ? source->info->part_count : 0;
     source->left = (struct range){0, source->info->bytes};
     label_etag(&source->label, source->etag);
     const struct slice tags = stored_tags(source->info);
@@ -71,12 +79,19 @@ void source_close(struct request *request)
 
 /* ---------------------------------------------------------------- streams */
 
-/* Each part begins with a new piece. */
-static uint64_t end_of_piece(const struct areg_object_info *info, uint64_t offset)
+struct range source_part_at(const struct source *source, uint64_t offset)
 {
+    const struct areg_object_info *info = source->info;
     struct range part = {0, info->part_count ? 0 : info->bytes};
     for (size_t i = 0; part.end <= offset && i < info->part_count; i++)
         part = (struct range){part.end, part.end + info->parts[i].bytes};
+    return part;
+}
+
+/* Each part begins with a new piece. */
+static uint64_t end_of_piece(const struct source *source, uint64_t offset)
+{
+    const struct range part = source_part_at(source, offset);
     return u64_min(offset + PIECE_BYTES - (offset - part.first) % PIECE_BYTES, part.end);
 }
 
@@ -86,7 +101,7 @@ static enum s3_error spool_piece(struct request *request)
     struct source *source = &request->source;
     const uint64_t end = source->left.end;
     enum s3_error error = S3_OK;
-    source->left.end = u64_min(end, end_of_piece(source->info, source->left.first));
+    source->left.end = u64_min(end, end_of_piece(source, source->left.first));
     for (struct slice data; !error && !(error = source_take(request, SIZE_MAX, &data)) && data.bytes > 0;)
         error = spool_write(&request->transfer.spool, data) ? S3_OK : transfer_fail(request);
     source->left.end = end;

@@ -13,6 +13,8 @@ enum s3_error source_open(struct request *request, const char *bucket_name, cons
 enum s3_error source_take(struct request *request, size_t bytes_max, struct slice *data);
 void source_close(struct request *request);
 
+/** The stored part that has this byte; or the whole object. */
+struct range source_part_at(const struct source *source, uint64_t offset);
 /** For a stream: have the next bytes at hand. */
 enum s3_error source_prepare(struct request *request);
 /** The `produce` of its reply. */

@@ -13,7 +13,7 @@
 /* After the region. Release 0.2.0 keeps that text when it writes a record, but not the data. */
 #define SETTINGS_MARK '+'
 
-enum { USER_BYTES_MAX = 2 << 10, STORED_BYTES_MAX = 7 << 10 };
+enum { USER_BYTES_MAX = 2 << 10, STORED_BYTES_MAX = 7 << 10, NOTE_BYTES = 8 };
 
 /* ---------------------------------------------------------------- labels */
 
@@ -78,6 +78,8 @@ size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYT
     bytes_put_u8(&writer, label->is_composite);
     if (label->initiator)
         bytes_put_u64(&writer, label->initiator);
+    if (label->is_public)
+        bytes_put_u8(&writer, true);
     return writer.used_bytes;
 }
 
@@ -92,6 +94,7 @@ struct s3_label label_of(const struct areg_object_info *info)
     label.algorithm = algorithm < ALGORITHM_MD5 ? algorithm : ALGORITHM_NONE;
     label.is_composite = bytes_get_u8(&reader);
     label.initiator = reader.left_bytes >= sizeof label.initiator ? bytes_get_u64(&reader) : 0;
+    label.is_public = reader.left_bytes > 0 && bytes_get_u8(&reader);
     if (is_marked && !reader.failed)
         return label;
     /* With a count of parts, no tool takes the id for an MD5. */
@@ -135,6 +138,17 @@ struct checksum part_checksum(const struct areg_part *part, enum algorithm algor
     struct checksum checksum = {.algorithm = has_it ? algorithm : ALGORITHM_NONE};
     memcpy(checksum.bytes, part->label + MD5_BYTES, algorithm_row(checksum.algorithm)->bytes);
     return checksum;
+}
+
+/* No release completes an upload with an attempt whose label is shorter than an MD5. */
+struct slice note_label(const struct areg_id *source)
+{
+    return slice_borrow(source->bytes, NOTE_BYTES);
+}
+
+bool part_is_note(const struct areg_part *part)
+{
+    return part->label_bytes == NOTE_BYTES;
 }
 
 /* ---------------------------------------------------------------- settings */
@@ -246,13 +260,40 @@ void metadata_from_object(struct metadata *metadata, const struct areg_object_in
     metadata->bytes = strlen(metadata->text);
 }
 
+static bool next_line(struct slice *text, struct slice *line)
+{
+    const uint8_t *end = text->bytes > 0 ? memchr(text->at, '\n', text->bytes) : NULL;
+    if (!end)
+        return false;
+    *line = slice_borrow(text->at, (size_t)(end - text->at));
+    *text = slice_borrow(end + 1, text->bytes - line->bytes - 1);
+    return true;
+}
+
+static bool has_line(struct slice text, struct slice wanted)
+{
+    for (struct slice line; next_line(&text, &line);)
+        if (slice_equal(line, wanted))
+            return true;
+    return false;
+}
+
+bool metadata_is_in(const struct metadata *metadata, const struct areg_object_info *info)
+{
+    struct slice rest = slice_borrow(metadata->text, metadata->bytes);
+    for (struct slice line; next_line(&rest, &line);)
+        if (!has_line(slice_borrow(info->metadata, info->metadata_bytes), line))
+            return false;
+    return true;
+}
+
 /* Without the name and the line feed. Its `at` is NULL if there is none. */
 static struct slice find_tags(const char *text, size_t bytes)
 {
-    for (const char *end; bytes > 0 && (end = memchr(text, '\n', bytes));
-         bytes -= (size_t)(end + 1 - text), text = end + 1)
-        if ((size_t)(end - text) >= strlen(TAGS) && memcmp(text, TAGS, strlen(TAGS)) == 0)
-            return slice_borrow(text + strlen(TAGS), (size_t)(end - text) - strlen(TAGS));
+    struct slice rest = slice_borrow(text, bytes);
+    for (struct slice line; next_line(&rest, &line);)
+        if (line.bytes >= strlen(TAGS) && memcmp(line.at, TAGS, strlen(TAGS)) == 0)
+            return slice_borrow(line.at + strlen(TAGS), line.bytes - strlen(TAGS));
     return (struct slice){0};
 }
 

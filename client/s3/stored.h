@@ -38,6 +38,7 @@ struct s3_label {
     enum algorithm algorithm;
     bool is_composite;  /* its checksum is that of its parts' checksums */
     uint64_t initiator; /* of an upload: the hash of the user's name; or 0 */
+    bool is_public;     /* its ACL is public-read */
 };
 
 /** Lines of "name: value". The tags are one of them. */
@@ -72,10 +73,17 @@ struct s3_label part_label(const struct areg_part *part);
 /** Without an algorithm, if the part has no checksum of this one's size. */
 struct checksum part_checksum(const struct areg_part *part, enum algorithm algorithm);
 
+/** For the label of a note: an empty attempt at a part, which shows that the part is copied from the upload's own key.
+ */
+struct slice note_label(const struct areg_id *source);
+bool part_is_note(const struct areg_part *part);
+
 /** Take the headers to store. They leave room for the checksum. */
 enum s3_error metadata_from_head(struct metadata *metadata, const struct head *head);
 /** Take the stored headers of an object or upload, without its checksums. */
 void metadata_from_object(struct metadata *metadata, const struct areg_object_info *info);
+/** Whether the object has each of these headers, and these tags if there are any. */
+bool metadata_is_in(const struct metadata *metadata, const struct areg_object_info *info);
 /** The text of an object's tags (struct tags), lent by `info`. */
 struct slice stored_tags(const struct areg_object_info *info);
 /** The same for metadata without checksums. */

@@ -130,14 +130,26 @@ enum s3_error writer_add(struct request *request, struct slice data)
 
 /* ---------------------------------------------------------------- the commit */
 
+enum s3_error writer_end(struct request *request)
+{
+    enum s3_error error = request->transfer.object_bytes > 0 ? empty_spool(request, false) : S3_OK;
+    error = error || !request->writer.call ? error : hand_over(request);
+    return error ? error : digests_end(&request->digests);
+}
+
+struct s3_label writer_label(const struct request *request)
+{
+    struct s3_label label = {
+        .bucket_id = request->bucket.id, .algorithm = request->digests.algorithm, .is_public = request->is_public};
+    memcpy(label.md5, request->digests.md5.bytes, MD5_BYTES);
+    return label;
+}
+
 enum s3_error writer_commit(struct request *request, char etag[ETAG_TEXT_BYTES])
 {
-    struct digests *digests = &request->digests;
-    enum s3_error error = request->transfer.object_bytes > 0 ? empty_spool(request, false) : S3_OK;
-    error = error ? error : hand_over(request);
-    error = error ? error : digests_end(digests);
-    struct s3_label label = {.bucket_id = request->bucket.id, .algorithm = digests->algorithm};
-    memcpy(label.md5, digests->md5.bytes, MD5_BYTES);
+    const struct digests *digests = &request->digests;
+    const enum s3_error error = writer_end(request);
+    const struct s3_label label = writer_label(request);
     label_etag(&label, etag);
     if (error && S3_PLANTED("s3-commit-early"))
         commit_object(request, &label, NULL);

@@ -101,6 +101,11 @@ class Proxy:
         self._listener.close()
         os.close(self._wake_fd)
 
+    def passed_bytes(self):
+        """Of the open connections, both ways."""
+        with self._lock:
+            return sum(flow.passed_bytes for flow in self._incoming.values())
+
     # Faults.
 
     def swallow_after(self, bytes_max):

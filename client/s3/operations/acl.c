@@ -1,8 +1,9 @@
 /*
- * ACLs. A bucket has one of the canned ones. An object has none, and shows what its bucket allows.
+ * ACLs. Buckets and objects have canned ones. That of an object counts only while that of its bucket is public.
  */
 #include "client/s3/access.h"
 #include "client/s3/bucket.h"
+#include "client/s3/commit.h"
 #include "client/s3/operations/operations.h"
 #include "client/s3/source.h"
 
@@ -37,7 +38,9 @@ enum s3_error get_bucket_acl(struct request *request)
 enum s3_error get_object_acl(struct request *request)
 {
     const enum s3_error error = source_open(request, request->head.bucket, request->head.key, ACTION_GET_ACL);
-    return error ? error : print_acl(request, acl_of_object(request, request->head.key));
+    const enum acl own = request->source.label.is_public ? ACL_READ : ACL_PRIVATE;
+    return error ? error
+                 : print_acl(request, acls_are_off(&request->bucket) ? ACL_PRIVATE : acl_of_object(request, own));
 }
 
 /* ---------------------------------------------------------------- writing */
@@ -86,21 +89,84 @@ static enum s3_error take_acl(struct request *request, enum acl *acl)
     return error;
 }
 
+static enum s3_error check_acls_are_on(struct request *request)
+{
+    return acls_are_off(&request->bucket) ? S3_NO_ACLS : S3_OK;
+}
+
 enum s3_error put_bucket_acl(struct request *request)
 {
     enum acl acl = ACL_PRIVATE;
     const enum s3_error error = take_acl(request, &acl);
-    return error ? error : bucket_change(request, SETTING_ACL, acl_document(acl));
+    return error ? error : bucket_change(request, SETTING_ACL, acl_document(acl), check_acls_are_on);
 }
 
-/* It succeeds if there is nothing to do. An application that hides a file must learn that it stays public. */
+static enum s3_error edit_acl(struct request *request, struct s3_label *label, const void *arg)
+{
+    const enum acl acl = *(const enum acl *)arg;
+    /* An object that was written without a gateway has no ACL, and needs none where that would not count. */
+    if (label->bucket_id != 0 || acl_of_bucket(&request->bucket) != ACL_PRIVATE)
+        label->is_public = acl != ACL_PRIVATE;
+    const enum acl result = acl_of_object(request, acl);
+    if (acl > result)
+        return request_fail(request, S3_NOT_IMPLEMENTED,
+                            "an object that is more public than its bucket; change the bucket's ACL or policy");
+    /* An application that hides a file must learn that it stays public. */
+    if (acl == ACL_PRIVATE && result != ACL_PRIVATE)
+        return request_fail(request, S3_NOT_IMPLEMENTED,
+                            "the object would stay public by the bucket's policy, the user " USER_ANONYMOUS
+                            ", or a bucket's ACL that release 0.3.0 has stored");
+    return S3_OK;
+}
+
 enum s3_error put_object_acl(struct request *request)
 {
     enum acl acl = ACL_PRIVATE;
     enum s3_error error = take_acl(request, &acl);
-    error = error ? error : source_open(request, request->head.bucket, request->head.key, ACTION_NONE);
-    const enum acl present = acl_of_object(request, request->head.key);
-    if (error || acl == present || (acl == ACL_READ && present == ACL_WRITE))
-        return error;
-    return request_fail(request, S3_NOT_IMPLEMENTED, "ACLs of single objects; change the bucket's policy or ACL");
+    error = error ? error : check_acls_are_on(request);
+    return error ? error : commit_edit(request, edit_acl, &acl);
+}
+
+/* ---------------------------------------------------------------- ownership controls */
+
+static enum s3_error check_acls_are_off(struct request *request)
+{
+    return acls_are_off(&request->bucket) ? S3_OK : S3_NO_OWNERSHIP;
+}
+
+static enum s3_error check_private(struct request *request)
+{
+    return acl_of_bucket(&request->bucket) == ACL_PRIVATE ? S3_OK : S3_ACL_IN_USE;
+}
+
+enum s3_error get_ownership(struct request *request)
+{
+    reply_xml(request, XML_ROOT("OwnershipControls") "<Rule><ObjectOwnership>" OWNER_ENFORCED
+                                                     "</ObjectOwnership></Rule></OwnershipControls>");
+    return check_acls_are_off(request);
+}
+
+static enum s3_error take_ownership(const char *path, const char *text, void *is_enforced)
+{
+    if (text_is(path, "Rule/ObjectOwnership"))
+        *(bool *)is_enforced = text_is(text, OWNER_ENFORCED);
+    return S3_OK;
+}
+
+enum s3_error put_ownership(struct request *request)
+{
+    bool is_enforced = false;
+    const enum s3_error error = xml_read(slice_borrow(request->body.at, request->body.bytes), "OwnershipControls",
+                                         take_ownership, &is_enforced);
+    if (!error && !is_enforced)
+        return request_fail(request, S3_NOT_IMPLEMENTED,
+                            "any ownership except " OWNER_ENFORCED "; to use ACLs, delete the ownership controls");
+    return error ? error : bucket_change(request, SETTING_ACL, slice_of_text(OWNER_ENFORCED), check_private);
+}
+
+enum s3_error delete_ownership(struct request *request)
+{
+    const enum s3_error error = bucket_change(request, SETTING_ACL, acl_document(ACL_PRIVATE), check_acls_are_off);
+    request->reply.status = 204;
+    return error == S3_NO_OWNERSHIP ? S3_OK : error;
 }

@@ -96,21 +96,6 @@ enum s3_error get_bucket_location(struct request *request)
 
 /* ---------------------------------------------------------------- creating and deleting */
 
-static bool note_object(const struct areg_object_info *info, void *has_object)
-{
-    (void)info;
-    *(bool *)has_object = true;
-    return false;
-}
-
-static enum s3_error check_empty(struct request *request, enum s3_error refusal)
-{
-    const struct areg_object_query query = {.prefix = request->name, .prefix_bytes = strlen(request->name), .limit = 1};
-    bool has_object = false;
-    const enum s3_error error = bucket_list(request, query, note_object, &has_object);
-    return has_object ? refusal : error;
-}
-
 static enum s3_error take_region(const char *path, const char *text, void *arg)
 {
     struct request *request = arg;
@@ -129,9 +114,28 @@ static enum s3_error check_existing(struct request *request)
     const enum s3_error error = bucket_read(request, request->head.bucket, &existing);
     if (error && error != S3_NO_BUCKET)
         return error;
-    if (!error && user_access(&request->user, existing.name, existing.owner) >= ACCESS_APPEND)
-        return wanted == ACL_PRIVATE || wanted == acl_of_bucket(&existing) ? S3_OK : S3_OTHER_ACL;
-    return !request->user.creates_buckets ? S3_DENIED : error ? error : S3_BUCKET_EXISTS;
+    if (error || user_access(&request->user, existing.name, existing.owner) < ACCESS_APPEND)
+        return !request->user.creates_buckets ? S3_DENIED : error ? error : S3_BUCKET_EXISTS;
+    if (acls_are_off(&request->bucket) && !acls_are_off(&existing))
+        return S3_OTHER_OWNERSHIP;
+    return wanted == ACL_PRIVATE || wanted == acl_of_bucket(&existing) ? S3_OK : S3_OTHER_ACL;
+}
+
+static enum s3_error take_acl(struct request *request)
+{
+    const char *ownership = head_header(&request->head, "x-amz-object-ownership");
+    const bool is_enforced = text_is(ownership, OWNER_ENFORCED);
+    enum acl acl;
+    const enum s3_error error = acl_parse(request, head_header(&request->head, "x-amz-acl"), &acl);
+    if (error)
+        return error;
+    if (ownership && ownership[0] && !is_enforced && !list_has("BucketOwnerPreferred ObjectWriter", ' ', ownership))
+        return request_fail(request, S3_BAD_ARGUMENT,
+                            "the ownership is " OWNER_ENFORCED ", BucketOwnerPreferred or ObjectWriter");
+    if (is_enforced && acl != ACL_PRIVATE)
+        return S3_ACL_IN_USE;
+    const struct slice document = is_enforced ? slice_of_text(OWNER_ENFORCED) : acl_document(acl);
+    return bucket_set(&request->bucket, SETTING_ACL, document) ? S3_OK : S3_NO_MEMORY;
 }
 
 enum s3_error create_bucket(struct request *request)
@@ -145,10 +149,7 @@ enum s3_error create_bucket(struct request *request)
     memcpy(bucket->name, request->head.bucket, sizeof bucket->name);
     memcpy(bucket->owner, request->user.name, sizeof bucket->owner);
     reply_header(request, "Location", "/%s", bucket->name);
-    enum acl acl;
-    enum s3_error error = acl_parse(request, head_header(&request->head, "x-amz-acl"), &acl);
-    if (!error && !bucket_set(bucket, SETTING_ACL, acl_document(acl)))
-        error = S3_NO_MEMORY;
+    enum s3_error error = take_acl(request);
     if (!error && body.bytes > 0)
         error = xml_read(body, "CreateBucketConfiguration", take_region, request);
     for (uint64_t since_ns = 0; !error; error = request_back_off(request, &since_ns)) {
@@ -156,7 +157,7 @@ enum s3_error create_bucket(struct request *request)
             return error;
         /* Objects that were written without a gateway would become this user's. */
         if (user_access(&request->user, bucket->name, "") < ACCESS_WRITE &&
-            (error = check_empty(request, S3_PREFIX_IN_USE)))
+            (error = bucket_check_empty(request, S3_PREFIX_IN_USE)))
             return error;
         const enum areg_error outcome = bucket_write(request, bucket, NULL);
         if (outcome != AREG_ESTALE)
@@ -169,11 +170,11 @@ enum s3_error delete_bucket(struct request *request)
 {
     struct bucket *bucket = &request->bucket;
     /* A mark that stays would make a gateway of 0.2.0 write the record, and drop its settings. */
-    enum s3_error error = bucket->setting_mask ? check_empty(request, S3_NOT_EMPTY) : S3_OK;
+    enum s3_error error = bucket->setting_mask ? bucket_check_empty(request, S3_NOT_EMPTY) : S3_OK;
     request->reply.status = 204;
     for (uint64_t since_ns = 0; !error;) {
         enum areg_error outcome = bucket->is_deleting ? AREG_OK : bucket_mark(request, bucket);
-        if (!outcome && (error = check_empty(request, S3_NOT_EMPTY)))
+        if (!outcome && (error = bucket_check_empty(request, S3_NOT_EMPTY)))
             return error;
         outcome = outcome ? outcome : bucket_erase(request, bucket);
         if (outcome != AREG_ESTALE && outcome != AREG_ENOTFOUND)

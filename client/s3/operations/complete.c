@@ -25,6 +25,7 @@ struct choice {
     size_t count;
     size_t room;
     struct areg_part *parts;
+    struct areg_part note;
     struct hasher hasher;
     struct s3_label label;
     char checksum[CHECKSUM_TEXT_BYTES];
@@ -119,6 +120,24 @@ static enum s3_error choose_parts(struct choice *choice, const struct areg_objec
     return S3_OK;
 }
 
+/* Clients copy a large object to itself in parts. Then each part has a note, and all must name the same source. */
+static enum s3_error find_note(struct choice *choice, const struct areg_object_info *upload)
+{
+    const struct areg_part *listed = upload->parts;
+    struct areg_part note = {0};
+    bool is_mixed = false;
+    for (const struct areg_part *part = choice->parts; part < choice->parts + choice->count; part++) {
+        const struct areg_part former = note;
+        for (; listed->number != part->number || listed->attempt != part->attempt; listed++)
+            note = part_is_note(listed) ? *listed : note;
+        if (note.number != part->number)
+            return S3_OK;
+        is_mixed |= memcmp(former.label, note.label, former.label_bytes) != 0;
+    }
+    choice->note = note;
+    return is_mixed ? S3_SOURCE_CHANGED : S3_OK;
+}
+
 /* A client may leave out the count of parts after a composite checksum. */
 static enum s3_error check_checksum(const struct choice *choice)
 {
@@ -142,7 +161,9 @@ static enum s3_error prepare(struct request *request, const struct areg_object_i
     struct choice *choice = arg;
     const enum algorithm algorithm = choice->label.algorithm = label_of(upload).algorithm;
     choice->label.is_composite = label_of(upload).is_composite || !algorithm_row(algorithm)->polynomial;
-    const enum s3_error error = choose_parts(choice, upload);
+    choice->label.is_public = label_of(upload).is_public;
+    enum s3_error error = choose_parts(choice, upload);
+    error = error ? error : find_note(choice, upload);
     if (error || !hasher_begin(&choice->hasher, algorithm))
         return error ? error : S3_NO_MEMORY;
     for (const struct areg_part *part = choice->parts; part < choice->parts + choice->count; part++) {
@@ -174,6 +195,9 @@ static enum s3_error find_completed(struct choice *choice, const struct areg_id 
     if (memcmp(source->label.md5, choice->label.md5, MD5_BYTES) != 0)
         return S3_NO_UPLOAD;
     choice->label = source->label;
+    request->committed =
+        (struct areg_object_info){.id = *id, .bytes = source->info->bytes, .time_ms = source->info->time_ms};
+    metadata_from_object(&request->metadata, source->info);
     stored_checksum(source->info, 0, choice->checksum);
     return S3_OK;
 }
@@ -183,6 +207,7 @@ static enum s3_error complete(struct choice *choice)
     struct request *request = choice->request;
     struct completion completion = {.parts = choice->parts, .part_count = choice->count};
     enum s3_error error = upload_visit(request, &completion.upload, prepare, choice);
+    completion.note = choice->note;
     error = error ? error : commit_object(request, &choice->label, &completion);
     if (error != S3_NO_UPLOAD && error != S3_BAD_PART)
         return error;
@@ -198,8 +223,9 @@ static void print_result(const struct choice *choice)
 {
     struct request *request = choice->request;
     char etag[ETAG_TEXT_BYTES];
+    add_expiry_header(request, &request->committed, metadata_tags(&request->metadata));
     FILE *to = reply_xml(request, XML_ROOT("CompleteMultipartUploadResult") "<Location>");
-    uri_print(to, slice_of_text(request->head.path), "/");
+    reply_print_url(request, to);
     fputs("</Location>", to);
     upload_print_name(request, to);
     xml_print(to, "ETag", label_etag(&choice->label, etag));

@@ -23,7 +23,7 @@ static enum s3_error delete_one(struct request *request, const char *name, const
         error = error ? error : target_check(&target, conditions);
         if (error || target.state == TARGET_ABSENT)
             return error;
-        const struct areg_object_options options = {.base = target.state == TARGET_LOST ? NULL : &target.id};
+        const struct areg_object_options options = target_condition(&target);
         const enum areg_error outcome = areg_object_delete(request->client, name, strlen(name), &options);
         if (outcome != AREG_ESTALE && outcome != AREG_ENOTFOUND)
             return request_outcome(request, outcome);
@@ -31,11 +31,25 @@ static enum s3_error delete_one(struct request *request, const char *name, const
     return error;
 }
 
+/* "mc rm --purge" means all keys with this prefix. That is offered only where a plain delete does the same. */
+static enum s3_error check_purge(struct request *request)
+{
+    const char *purges = head_header(&request->head, "x-minio-force-delete");
+    if (!purges || strcasecmp(purges, "false") == 0)
+        return S3_OK;
+    enum s3_error error = access_check(request, &request->bucket, ACTION_LIST, "");
+    error = error ? error : request_reserve(request, (struct reservation){SHARE_WORK, LISTING_BYTES});
+    error = error ? error : bucket_check_empty(request, S3_NOT_IMPLEMENTED);
+    return error == S3_NOT_IMPLEMENTED ? request_fail(request, error, "purging a prefix; use mc rm --recursive --force")
+                                       : error;
+}
+
 enum s3_error delete_object(struct request *request)
 {
     const struct conditions conditions = conditions_of(&request->head, "");
     request->reply.status = 204;
-    return delete_one(request, request->name, &conditions);
+    const enum s3_error error = check_purge(request);
+    return error ? error : delete_one(request, request->name, &conditions);
 }
 
 /* ---------------------------------------------------------------- many keys */
@@ -44,7 +58,7 @@ struct entry {
     char *key;
     char *etag;
     char *version;
-    struct areg_id id;
+    struct target target;
     struct areg_call *call;
     enum s3_error denial;
     bool is_absent;  /* and has no condition */
@@ -104,24 +118,22 @@ static void begin_batch(struct deletion *deletion, struct entry *first, const st
     struct request *request = deletion->request;
     char name[AREG_NAME_BYTES_MAX + 1];
     for (struct entry *entry = first; entry < end; entry++) {
-        struct target target;
+        struct target *target = &entry->target;
         entry->denial = access_check(request, &request->bucket, ACTION_DELETE, entry->key);
-        if (name_of(deletion, entry, name) || note_outage(deletion, target_read(request, name, &target)))
+        if (name_of(deletion, entry, name) || note_outage(deletion, target_read(request, name, target)))
             continue;
-        entry->id = target.id;
-        entry->is_absent = target.state == TARGET_ABSENT && !entry->etag;
+        entry->is_absent = target->state == TARGET_ABSENT && !entry->etag;
         entry->is_present =
-            target.state == TARGET_PRESENT && !target_check(&target, &(struct conditions){.match = entry->etag});
+            target->state == TARGET_PRESENT && !target_check(target, &(struct conditions){.match = entry->etag});
     }
     if (deletion->outage || note_outage(deletion, bucket_confirm(request, &request->bucket)))
         return;
     for (struct entry *entry = first; entry < end; entry++) {
         if (!entry->is_present || name_of(deletion, entry, name))
             continue;
-        const struct areg_call_request call = {.kind = AREG_CALL_OBJECT_DELETE,
-                                               .key = name,
-                                               .key_bytes = strlen(name),
-                                               .object = &(struct areg_object_options){.base = &entry->id}};
+        const struct areg_object_options options = target_condition(&entry->target);
+        const struct areg_call_request call = {
+            .kind = AREG_CALL_OBJECT_DELETE, .key = name, .key_bytes = strlen(name), .object = &options};
         if (areg_call_begin(request->client, &call, &entry->call) != AREG_OK)
             return;
     }

@@ -19,7 +19,6 @@ static const struct answer {
     {"logging", S3_OK, DOCUMENT("BucketLoggingStatus", "")},
     {"notification", S3_OK, DOCUMENT("NotificationConfiguration", "")},
     {"object-lock", S3_NO_LOCK, NULL},
-    {"ownershipControls", S3_NO_OWNERSHIP, NULL},
     {"publicAccessBlock", S3_NO_ACCESS_BLOCK, NULL},
     {"replication", S3_NO_REPLICATION, NULL},
     {"requestPayment", S3_OK, DOCUMENT("RequestPaymentConfiguration", "<Payer>BucketOwner</Payer>")},

@@ -82,14 +82,15 @@ static void make_partial(struct request *request, struct range range)
 static enum s3_error select_part(struct request *request, uint32_t position)
 {
     const struct areg_object_info *info = request->source.info;
-    struct range range = {0, info->part_count ? 0 : info->bytes};
-    if (position > u64_max(info->part_count, 1))
+    const size_t count = request->source.part_count;
+    struct range range = {0, count ? 0 : info->bytes};
+    if (position > u64_max(count, 1))
         return S3_BAD_PART;
-    for (size_t i = 0; i < position && i < info->part_count; i++)
+    for (size_t i = 0; i < position && i < count; i++)
         range = (struct range){range.end, range.end + info->parts[i].bytes};
-    if (info->part_count > 0)
-        reply_header(request, "x-amz-mp-parts-count", "%zu", info->part_count);
-    add_checksum(request, info->part_count ? position : 0);
+    if (count > 0)
+        reply_header(request, "x-amz-mp-parts-count", "%zu", count);
+    add_checksum(request, count ? position : 0);
     make_partial(request, range);
     return S3_OK;
 }
@@ -220,7 +221,7 @@ enum s3_error get_object_attributes(struct request *request)
         xml_print(to, "ChecksumType", label_checksum_type(&source->label));
         fputs("</Checksum>", to);
     }
-    if (wants(head, "ObjectParts") && source->info->part_count > 0)
+    if (wants(head, "ObjectParts") && source->part_count > 0)
         error = print_parts(request, to);
     if (wants(head, "StorageClass"))
         xml_print(to, "StorageClass", "STANDARD");

@@ -41,7 +41,8 @@ enum s3_error create_upload(struct request *request)
     const char *type = head_header(&request->head, "x-amz-checksum-type");
     struct s3_label label = {.bucket_id = request->bucket.id,
                              .algorithm = request->digests.algorithm,
-                             .initiator = access_initiator(request)};
+                             .initiator = access_initiator(request),
+                             .is_public = request->is_public};
     const struct algorithm_row *row = algorithm_row(label.algorithm);
     label.is_composite = label.algorithm != ALGORITHM_CRC64NVME && !(text_is(type, "FULL_OBJECT") && row->polynomial);
     if (type && (!label.algorithm || !text_is(type, label_checksum_type(&label))))
@@ -83,6 +84,15 @@ static void print_part(FILE *to, const struct areg_part *part, enum algorithm al
     fputs("</Part>", to);
 }
 
+static bool is_latest(const struct areg_object_info *upload, const struct areg_part *part)
+{
+    const struct areg_part *const end = upload->parts + upload->part_count;
+    for (const struct areg_part *later = part + 1; later < end && later->number == part->number; later++)
+        if (!part_is_note(later))
+            return false;
+    return !part_is_note(part);
+}
+
 static enum s3_error print_parts(struct request *request, const struct areg_object_info *upload, void *arg)
 {
     const struct s3_label label = label_of(upload);
@@ -98,8 +108,7 @@ static enum s3_error print_parts(struct request *request, const struct areg_obje
     xml_print_number(to, "PartNumberMarker", marker);
     for (size_t i = 0; i < upload->part_count && !is_truncated; i++) {
         const struct areg_part *part = &upload->parts[i];
-        const bool is_latest = i + 1 == upload->part_count || part[1].number != part->number;
-        if (!is_latest || part->number <= marker || (is_truncated = left_count-- == 0))
+        if (!is_latest(upload, part) || part->number <= marker || (is_truncated = left_count-- == 0))
             continue;
         print_part(to, part, label.algorithm);
         marker = part->number;

@@ -38,7 +38,7 @@ step_fn get_fixed, delete_fixed, get_retention;
 /* settings.c */
 step_fn get_setting, put_setting, delete_setting;
 /* acl.c */
-step_fn get_bucket_acl, put_bucket_acl, get_object_acl, put_object_acl;
+step_fn get_bucket_acl, put_bucket_acl, get_object_acl, put_object_acl, get_ownership, put_ownership, delete_ownership;
 /* tagging.c */
 step_fn get_object_tagging, put_object_tagging, delete_object_tagging;
 /* cors.c */
@@ -50,7 +50,9 @@ step_fn list_objects, list_objects_v2, list_object_versions, list_uploads;
 /* get.c */
 step_fn get_object, get_object_attributes;
 /* put.c; these also write parts */
-step_fn check_put, put_object, copy_object;
+step_fn check_put, put_object;
+/* copy.c; likewise */
+step_fn check_copy, copy_object;
 /* delete.c */
 step_fn delete_object, delete_objects;
 /* multipart.c */

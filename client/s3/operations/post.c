@@ -143,14 +143,6 @@ static const char *find_redirect(const struct request *request)
     return is_usable ? url : NULL;
 }
 
-static void print_location(const struct request *request, FILE *to)
-{
-    if (!request->head.is_virtual)
-        fprintf(to, "/%s", request->head.bucket);
-    fputc('/', to);
-    uri_print(to, slice_of_text(request->head.key), "/");
-}
-
 static void print_redirect(const struct request *request, const char *url, const char *etag, FILE *to)
 {
     const size_t bytes = strcspn(url, "#");
@@ -177,12 +169,12 @@ enum s3_error post_object(struct request *request)
     if (url)
         print_redirect(request, url, etag, reply->headers.file);
     else
-        print_location(request, reply->headers.file);
+        reply_print_url(request, reply->headers.file);
     fputc(0, reply->headers.file);
     if (reply->status != 201)
         return S3_OK;
     FILE *to = reply_xml(request, "<PostResponse><Location>");
-    print_location(request, to);
+    reply_print_url(request, to);
     fputs("</Location>", to);
     upload_print_name(request, to);
     xml_print(to, "ETag", etag);

@@ -1,6 +1,7 @@
 /*
  * Gets, puts and deletes the settings of a bucket that are documents. Each is checked, and stored as it was sent.
  */
+#include "client/s3/access.h"
 #include "client/s3/bucket.h"
 #include "client/s3/operations/operations.h"
 #include "client/s3/protocol/cors.h"
@@ -38,6 +39,48 @@ static enum s3_error check_document(struct request *request, struct slice docume
     return error && why ? request_fail(request, error, "%s", why) : error;
 }
 
+static bool has_text(struct slice document, const char *text)
+{
+    return memmem(document.at, document.bytes, text, strlen(text)) != NULL;
+}
+
+static bool allows_strangers(const struct request *request, struct slice policy)
+{
+    struct attempt stranger = {.user = "", .bucket = request->bucket.name, .key = "", .prefix = ""};
+    for (stranger.action = ACTION_LIST; stranger.action < ACTION_COUNT; stranger.action++)
+        if (policy_allows(policy, &stranger))
+            return true;
+    return false;
+}
+
+/*
+ * "mc anonymous set none" deletes the policy, or puts back the statements that mc does not manage, in mc's own layout.
+ * With any other word than "none", mc allows strangers s3:GetBucketLocation and more.
+ */
+static bool means_to_close(const struct request *request, struct slice policy)
+{
+    const char *agent = head_header(&request->head, "user-agent");
+    if (policy.bytes == 0)
+        return true;
+    const bool is_from_mc = agent && text_begins(agent, "MinIO ") && strstr(agent, " mc") &&
+                            has_text(policy, "\"Statement\":[{\"Action\":[") && has_text(policy, "],\"Sid\":\"");
+    return is_from_mc && !(has_text(policy, "s3:GetBucketLocation") && allows_strangers(request, policy));
+}
+
+/* The change is made in any case, so that rights can always be taken back. */
+static enum s3_error change(struct request *request, struct slice document)
+{
+    const enum setting setting = request->operation->setting;
+    const enum s3_error error = bucket_change(request, setting, document, NULL);
+    if (error || setting != SETTING_POLICY || !means_to_close(request, document))
+        return error;
+    if (allows_strangers(request, document))
+        return request_fail(request, S3_STAYS_PUBLIC,
+                            "by statements that mc has kept; edit them with mc anonymous get-json and set-json");
+    const char *opening = access_find_opening(request);
+    return opening ? request_fail(request, S3_STAYS_PUBLIC, "%s", opening) : S3_OK;
+}
+
 enum s3_error put_setting(struct request *request)
 {
     const enum setting setting = request->operation->setting;
@@ -46,13 +89,13 @@ enum s3_error put_setting(struct request *request)
         document.bytes > SETTING_BYTES_MAX ? S3_SETTING_TOO_LARGE : check_document(request, document);
     if (setting == SETTING_POLICY || setting == SETTING_TAGS)
         request->reply.status = 204;
-    return error ? error : bucket_change(request, setting, document);
+    return error ? error : change(request, document);
 }
 
 enum s3_error delete_setting(struct request *request)
 {
     request->reply.status = 204;
-    return bucket_change(request, request->operation->setting, (struct slice){0});
+    return change(request, (struct slice){0});
 }
 
 /* ---------------------------------------------------------------- x-amz-expiration */

@@ -38,6 +38,8 @@
     ROW(BAD_FORM_POLICY, 400, "InvalidPolicyDocument", "The form's policy is not valid.") \
     ROW(FILE_TOO_SMALL, 400, "EntityTooSmall", "The file is smaller than the form's policy allows.") \
     ROW(FILE_TOO_LARGE, 400, "EntityTooLarge", "The file is larger than the form's policy allows, or than 5 GiB.") \
+    ROW(NO_ACLS, 400, "AccessControlListNotSupported", "The bucket has BucketOwnerEnforced; use its policy.") \
+    ROW(ACL_IN_USE, 400, "InvalidBucketAclWithObjectOwnership", "BucketOwnerEnforced needs the ACL private.") \
     ROW(DENIED, 403, "AccessDenied", "This user has no permission for that; see areg-s3 user list.") \
     ROW(ONLY_APPENDS, 403, "AccessDenied", "The key exists, and this user may only create new ones.") \
     ROW(FORM_DENIED, 403, "AccessDenied", "The form's policy does not allow this upload.") \
@@ -62,13 +64,16 @@
     ROW(NO_WEBSITE, 404, "NoSuchWebsiteConfiguration", "Buckets have no website.") \
     ROW(NO_REPLICATION, 404, "ReplicationConfigurationNotFoundError", "Buckets have no replication rules.") \
     ROW(NO_ACCESS_BLOCK, 404, "NoSuchPublicAccessBlockConfiguration", "Buckets have no public access block.") \
-    ROW(NO_OWNERSHIP, 404, "OwnershipControlsNotFoundError", "Buckets have no ownership controls.") \
+    ROW(NO_OWNERSHIP, 404, "OwnershipControlsNotFoundError", "The bucket has no ownership controls.") \
     ROW(BUCKET_EXISTS, 409, "BucketAlreadyExists", "Another user has a bucket of this name.") \
     ROW(OTHER_ACL, 409, "BucketAlreadyOwnedByYou", "The bucket exists with another ACL; use PutBucketAcl.") \
+    ROW(OTHER_OWNERSHIP, 409, "BucketAlreadyOwnedByYou", "The bucket exists with ACLs; use PutBucketOwnershipControls.") \
+    ROW(STAYS_PUBLIC, 409, "InvalidBucketState", "The policy is now as requested, but the bucket is still public.") \
     ROW(PREFIX_IN_USE, 409, "BucketAlreadyExists", "The pool has objects below this name; the user needs --write.") \
     ROW(NOT_EMPTY, 409, "BucketNotEmpty", "The bucket has objects; delete them first.") \
     ROW(NO_LENGTH, 411, "MissingContentLength", "The request needs Content-Length.") \
     ROW(PRECONDITION, 412, "PreconditionFailed", "A condition of the request does not hold.") \
+    ROW(SOURCE_CHANGED, 412, "PreconditionFailed", "The object was replaced or deleted during its copy to itself.") \
     ROW(BAD_RANGE, 416, "InvalidRange", "The range is outside the object.") \
     ROW(INTERNAL, 500, "InternalError", "The request has failed.") \
     ROW(UNKNOWN_OUTCOME, 500, "InternalError", "The write may have taken effect; repeat it.") \

@@ -230,8 +230,8 @@ static const char *next_amz_name(const struct head *head, const char *after)
 static enum s3_error print_v2(FILE *to, const struct head *head, const char *path_end)
 {
     static const char covered[] = "accelerate acl attributes cors delete lifecycle location logging notification "
-                                  "object-lock partNumber policy replication requestPayment tagging uploadId uploads "
-                                  "versionId versioning versions website";
+                                  "object-lock ownershipControls partNumber policy replication requestPayment tagging "
+                                  "uploadId uploads versionId versioning versions website";
     fprintf(to, "%s\n%s\n%s\n%s\n", head->method, or_empty(head_header(head, "content-md5")),
             or_empty(head_header(head, "content-type")), head_parameter(head, "Expires"));
     for (const char *name = ""; (name = next_amz_name(head, name)); fputc('\n', to)) {

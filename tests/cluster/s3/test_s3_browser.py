@@ -71,7 +71,7 @@ class Forms(GatewayTest):
         headers = {"content-type": "text/x-a", "x-amz-meta-a": "b"}
         for version, data in (4, LARGE), (2, SMALL), (4, b""), (2, b"\r\n--boundar\r\n\r"):
             reply = self.post(headers | {"tagging": tagging({"c": "d"}).decode()}, data, version).expect(204)
-            self.assert_headers(reply, {"etag": etag(data), "location": f"/{self.path}"})
+            self.assert_headers(reply, {"etag": etag(data), "location": f"{self.gateway.endpoint}/{self.path}"})
             self.assert_headers(self.assert_holds(data), headers | {"x-amz-tagging-count": "1"})
 
     def test_the_reply_is_the_one_that_the_form_asks_for(self):

@@ -116,7 +116,8 @@ class Lifecycle(S3Test):
     def test_a_reply_says_when_its_object_expires(self):
         self.begin()
         self.set_rules(("", 30), ("k", 2)).expect()
-        for reply in self.s3.put(self.path), self.s3.head(self.path):
+        for reply in (self.s3.put(self.path), self.s3.head(self.path), self.s3.copy(self.path, self.path + "2"),
+                      self.s3.put_parts(self.path, {1: SMALL})):
             self.assertRegex(reply.headers["x-amz-expiration"], r'^expiry-date=".* 00:00:00 GMT", rule-id="rule1"$')
 
     def test_a_rule_that_could_be_misread_is_refused(self):
@@ -147,6 +148,17 @@ class Lifecycle(S3Test):
         self.fill(kept := self.keys()[::10], b"large")
         gateway.resume()
         harness.wait_until(lambda: "lifecycle rules of" in gateway.log(), SECONDS_MAX, "the pass ends")
+        self.assertEqual(self.keys(), kept, "an object is lost")
+
+    def test_an_object_that_is_copied_to_itself_after_the_listing_stays(self):
+        self.begin()
+        self.fill(kept := [f"{number}x" for number in range(300, 600, 50)], LARGE[:300_000])
+        gateway = self.hold_pass(("", PAST))
+        kept = [key for key in kept if self.s3.copy(f"{self.bucket}/{key}", f"{self.bucket}/{key}",
+                                                    {"x-amz-metadata-directive": "REPLACE"}).status == 200]
+        gateway.resume()
+        harness.wait_until(lambda: "lifecycle rules of" in gateway.log(), SECONDS_MAX, "the pass ends")
+        self.assertTrue(kept)
         self.assertEqual(self.keys(), kept, "an object is lost")
 
     def test_a_pass_ends_when_its_rules_are_deleted(self):

@@ -14,7 +14,7 @@ import types
 import harness
 from harness import must
 from s3.test_s3_clients import install
-from s3_harness import LARGE, MIB, Client, Gateway, S3Test, chance, etag, in_parallel
+from s3_harness import LARGE, MIB, Client, Gateway, S3Test, chance, etag, in_parallel, statement
 
 OBJECT_COUNT = 10_000
 KEYS = {"access_key": "minio-test", "secret_key": "minio-test"}
@@ -53,9 +53,12 @@ class Move(S3Test):
         harness.wait_until(has_bucket, 60, "MinIO serves")
         return Client(server, KEYS)
 
-    def mc(self, *arguments):
+    def try_mc(self, *arguments):
         command = [install("mc") / "mc", "--quiet", *arguments]
-        result = must(subprocess.run(command, env=self.variables, capture_output=True, timeout=1800))
+        return subprocess.run(command, env=self.variables, capture_output=True, timeout=1800)
+
+    def mc(self, *arguments):
+        result = must(self.try_mc(*arguments))
         self.assertEqual(result.stderr, b"")
         return result.stdout
 
@@ -100,6 +103,29 @@ class Move(S3Test):
         for prefix in "logs/", "tmp/":
             self.mc("ilm", "rule", "add", "--prefix", prefix, "--expire-days", "30", bucket)
         self.assertEqual(len(json.loads(self.mc("ilm", "rule", "export", bucket))["Rules"]), 2)
+
+    def test_mc_anonymous_set_none_closes_a_bucket_or_fails(self):
+        by_mc, by_acl, by_policy, by_user = (self.new_bucket(name) for name in ("a", "b", "c", "public"))
+        self.s3.put(by_acl, query={"acl": ""}, headers={"x-amz-acl": "public-read"}).expect()
+        policy = {"Version": "2012-10-17", "Statement": [statement("*", f"{by_policy}/*")]}
+        (file := self.home / "policy").write_text(json.dumps(policy))
+        self.mc("anonymous", "set-json", file, f"areg/{by_policy}")
+        for bucket in by_mc, by_mc, by_acl, by_user:
+            self.mc("anonymous", "set", "download", f"areg/{bucket}")
+        for bucket in by_mc, by_acl, by_policy, by_user:
+            self.s3.put(f"{bucket}/key", headers={"x-amz-acl": "public-read"}).expect()
+            result = self.try_mc("anonymous", "set", "none", f"areg/{bucket}")
+            self.assertEqual((result.returncode, self.gateway.unsigned("GET", f"/{bucket}/key").status),
+                             (0, 403) if bucket == by_mc else (1, 200), bucket)
+
+    def test_mc_rm_purge_deletes_or_names_a_command_that_does(self):
+        for key in "key", "dir/a":
+            self.s3.put(f"{self.bucket}/{key}").expect()
+        self.mc("rm", "--force", "--purge", f"areg/{self.path}")
+        result = self.try_mc("rm", "--force", "--purge", f"areg/{self.bucket}/dir/")
+        self.assertEqual((result.returncode, b"mc rm --recursive --force" in result.stderr), (1, True))
+        self.mc("rm", "--recursive", "--force", f"areg/{self.bucket}/dir/")
+        self.assertEqual(self.s3.keys(self.bucket), [])
 
 
 if __name__ == "__main__":

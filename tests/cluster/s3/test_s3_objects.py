@@ -4,7 +4,7 @@ import itertools
 
 import harness
 from s3_harness import (CHUNKS, HASHED, KINDS, LARGE, MIB, SMALL, TRAILER, UNSIGNED, UNSIGNED_TRAILER, Connection,
-                        GatewayTest, checksum, digest, etag, etag_of_parts, parts_xml, xml)
+                        GatewayTest, S3Test, checksum, digest, etag, etag_of_parts, parts_xml, xml)
 
 FAILED = 412, "PreconditionFailed"
 WITH_CHECKSUM = {"x-amz-checksum-mode": "ENABLED"}
@@ -39,6 +39,23 @@ class Bodies(OldObjectTest):
             request.frames = [b"1\r\n%c\r\n" % byte for byte in request.body] + [b"0\r\n\r\n"]
             self.gateway.send(request).expect()
             self.assert_headers(self.assert_holds(kind.encode()), {"content-encoding": "gzip"})
+
+    def test_a_signed_length_holds_however_the_body_is_framed(self):
+        def send(data, kind, query, lengths):
+            request = self.s3.sign("PUT", self.path, data, query, lengths, kind)
+            request.headers["transfer-encoding"] = "chunked"
+            request.frames = [b"%x\r\n%s\r\n0\r\n\r\n" % (len(request.body), request.body)]
+            return self.gateway.send(request)
+
+        part, decoded = self.s3.upload(self.path) | {"partNumber": 1}, "x-amz-decoded-content-length"
+        for kind, query in itertools.product(KINDS, ({}, part)):
+            for lengths in {"content-length": 10, decoded: None}, {"content-length": 10}, {decoded: 10}:
+                send(b"0123456789", kind, query, lengths).expect()
+                for size in 9, 11, 300_000:
+                    send(LARGE[:size], kind, query, lengths).expect(400, "IncompleteBody")
+            for lengths in {"content-length": 0}, {"content-length": 1, decoded: 3}:
+                send(b"new", kind, query, lengths).expect(400, "IncompleteBody")
+        self.assert_holds(b"0123456789")
 
     def test_a_cut_connection_replaces_nothing(self):
         for kind, data in itertools.product(KINDS, (SMALL, LARGE)):
@@ -345,6 +362,14 @@ class Refusals(OldObjectTest):
                 self.s3.copy(self.path, self.path + "2", headers).expect(501)
         self.s3.put("locked", headers={"x-amz-bucket-object-lock-enabled": "true"}).expect(501)
 
+    def test_a_purge_leaves_no_key_with_its_prefix_or_fails(self):
+        purge, bucket = {"x-minio-force-delete": "true"}, self.new_bucket()
+        for key in "dir/", "dir/a", "file":
+            self.s3.put(f"{bucket}/{key}").expect()
+        for key, status in ("", 409), ("dir", 501), ("dir/", 501), ("fi", 501), ("file", 204):
+            self.s3.delete(f"{bucket}/{key}", headers=purge).expect(status)
+        self.assertEqual(self.s3.keys(bucket), ["dir/", "dir/a"])
+
     def test_headers_that_ask_for_the_default_are_accepted(self):
         self.s3.put(self.path, headers={"x-amz-acl": "private", "x-amz-storage-class": "STANDARD"}).expect()
         self.s3.copy(self.path, self.path + "2", {"x-amz-object-annotation-directive": "EXCLUDE"}).expect()
@@ -421,6 +446,29 @@ class Refusals(OldObjectTest):
             self.assert_refused(request, 400, "MalformedXML")
         request = self.s3.sign("POST", self.bucket, good, {"delete": ""}, {"content-md5": checksum("md5", b"")})
         self.assert_refused(request, 400, "BadDigest")
+
+
+class Locations(S3Test):
+    def locations(self, key, headers):
+        path, parts = f"{self.bucket}/{key}", {1: b"data"}
+        form = self.s3.form(4, self.bucket, {"key": key, "success_action_status": "201"})
+        form.headers |= headers
+        reply = self.gateway.send(form).expect(201)
+        completed = self.s3.put_parts(path, parts, headers).expect()
+        return {reply.headers["location"], reply.text("Location"), completed.text("Location")}
+
+    def test_a_location_is_the_url_that_the_client_would_use(self):
+        for tls in True, False:
+            self.start("--domain", "s3.test", tls=tls)
+            for key, path in ("a b/é&+?#<%", "a%20b/%C3%A9%26%2B%3F%23%3C%25"), ("a/../b", "a%2F..%2Fb"):
+                self.assertEqual(self.locations(key, {}), {f"{self.gateway.endpoint}/{self.bucket}/{path}"})
+        for headers, origin in (({"host": "[::1]:80"}, "http://[::1]:80"), ({"host": "<a>/"}, "http://%3Ca%3E%2F"),
+                                ({"host": "s3.test", "x-forwarded-proto": "https"}, "https://s3.test"),
+                                ({"host": "s3.test", "forwarded": "for=a;proto=https"}, "https://s3.test")):
+            self.assertEqual(self.locations("key", headers), {f"{origin}/{self.path}"})
+        upload = self.s3.upload(self.path, {1: b""})
+        reply = self.s3.post("key", parts_xml({1: b""}), upload, {"host": f"{self.bucket}.s3.test"})
+        self.assertEqual(reply.text("Location"), f"http://{self.bucket}.s3.test/key")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from s3 import test_s3_lifecycle as lifecycle
 from s3 import test_s3_objects as objects
 from s3 import test_s3_races as races
 from s3 import test_s3_rights as rights
+from s3 import test_s3_self_copies as self_copies
 
 # The bug, the failure that it causes, and the test.
 GUARDS = [
@@ -28,6 +29,7 @@ GUARDS = [
      objects.Refusals("test_a_subresource_that_is_not_offered_is_501_and_changes_nothing")),
     ("append-replaces", "200 instead of 403",
      rights.Appenders("test_its_slow_put_does_not_replace_a_key_that_was_created_meanwhile")),
+    ("self-copy-blind", "etag", self_copies.Overtaken("test_it_undoes_no_put_delete_or_change_of_tags")),
     ("form-unchecked", "204 instead of 403", browser.Forms("test_a_form_that_breaks_its_policy_replaces_nothing")),
     ("expiry-blind", "Lists differ", lifecycle.Lifecycle("test_an_object_that_is_written_after_the_listing_stays")),
     ("expiry-old-rules", "an object is lost", lifecycle.Lifecycle("test_a_pass_ends_when_its_rules_are_deleted")),

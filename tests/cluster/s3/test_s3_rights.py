@@ -1,13 +1,15 @@
 """What a bucket's ACL and policy allow, and what a user can do that may only append."""
 
 import json
+import os
 import time
 
 import harness
 from s3_harness import (LARGE, SMALL, UNSIGNED, GatewayTest, S3Test, Users, checksum, form, in_parallel, lifecycle,
-                        parts_xml, statement, tagging, xml)
+                        parts_xml, statement, tagging, user_command, xml)
 
 ACL, POLICY = {"acl": ""}, {"policy": ""}
+PUBLIC, PRIVATE = {"x-amz-acl": "public-read"}, {"x-amz-acl": "private"}
 DENIED = 403, "AccessDenied"
 
 
@@ -32,15 +34,108 @@ class RightsTest(GatewayTest):
 class Acls(RightsTest):
     def test_a_canned_acl_opens_and_closes_the_bucket_at_every_gateway_at_once(self):
         self.gateway = self.new_gateway()
-        reads = {"get", "get all", "list"}
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.s3.put(self.public, headers=PUBLIC).expect()
+        reads = {"get", "list"}
         for acl, rights in ("public-read", reads), ("public-read-write", reads | {"put", "delete"}), ("private", set()):
             self.s3.put(self.bucket, query=ACL, headers={"x-amz-acl": acl}).expect()
             self.assertEqual(self.stranger_can(), rights)
 
+    def test_the_acl_of_a_bucket_opens_only_objects_that_were_written_as_public(self):
+        self.s3.put(self.bucket, query=ACL, headers={"x-amz-acl": "public-read-write"}).expect()
+        self.s3.put(self.public, headers=PUBLIC).expect()
+        bob, copy = self.gateway.client("bob"), self.new_bucket(owner="bob") + "/copy"
+        part = bob.upload(copy) | {"partNumber": 1}
+        for write in (
+            lambda acl: self.s3.copy(self.public, self.path, acl),
+            lambda acl: self.s3.post(self.path, parts_xml({1: b""}), self.s3.upload(self.path, {1: b""}, acl)),
+            lambda acl: self.gateway.send(self.s3.form(4, self.bucket, {"key": "key"} | acl)),
+            lambda acl: self.s3.put(self.path, LARGE[:300_000], headers=acl),
+            lambda acl: self.s3.copy(self.path, self.path, acl | {"x-amz-metadata-directive": "REPLACE"}),
+            lambda acl: self.s3.put(self.path, query=ACL, headers=acl or PRIVATE),
+        ):
+            for acl in PUBLIC, PRIVATE, PUBLIC, {}:
+                self.assertLess(write(acl).status, 300)
+                self.s3.put(self.path, tagging({"a": next(self._numbers)}), {"tagging": ""}).expect()
+                for reply in (self.gateway.unsigned("GET", f"/{self.path}"), bob.head(self.path),
+                              bob.get(self.path, query={"attributes": ""}), bob.copy(self.path, copy),
+                              bob.copy(self.path, copy, query=part)):
+                    reply.expect(200 if acl == PUBLIC else 403)
+                self.assertEqual(b"AllUsers" in self.s3.get(self.path, query=ACL).body, acl == PUBLIC)
+        bob.put(self.path, query=ACL, headers=PUBLIC).expect(*DENIED)
+        bob.copy(self.path, self.path, PUBLIC | {"x-amz-metadata-directive": "REPLACE"}).expect(*DENIED)
+        bob.get(self.path + "2").expect(404)
+
+    def test_policies_and_the_user_anonymous_also_open_private_objects(self):
+        self.set_policy(statement("GetObject", self.path)).expect(204)
+        for path in self.path, self.new_bucket("public") + "/key":
+            self.s3.put(path, headers=PRIVATE).expect()
+            self.gateway.unsigned("GET", f"/{path}").expect()
+
+    def test_the_right_to_put_is_no_right_to_publish(self):
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        for action, status in ("PutObject", 403), ("PutObject*", 200):
+            self.set_policy(statement(action, self.path)).expect(204)
+            self.gateway.client("bob").put(self.path, headers=PUBLIC).expect(status)
+
+    def test_an_acl_of_release_0_3_0_opens_all_objects_until_it_is_put_again(self):
+        self.bucket += "-old"
+        self.areg("put", f".buckets/{self.bucket}", "--label", os.fsdecode(b"\xb3\1" + b"\1" * 13 + b"alice"),
+                  "--metadata", "+01", stdin=b"\0\x0b\0\0\0public-read")
+        self.public, self.secret = f"{self.bucket}/a", f"{self.bucket}/b"
+        for path in self.public, self.secret:
+            self.s3.put(path, headers=PRIVATE).expect()
+        self.s3.put(self.bucket, headers=PUBLIC).expect()
+        self.s3.put(self.bucket, tagging({"a": "b"}), {"tagging": ""}).expect(204)
+        self.s3.put(self.public, query=ACL, headers=PUBLIC).expect()
+        self.s3.put(self.secret, query=ACL, headers=PRIVATE).expect(501)
+        self.assertEqual(self.stranger_can(), {"get", "get all", "list"})
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.assertEqual(self.stranger_can(), {"get", "list"})
+
+    def test_bucket_owner_enforced_turns_acls_off(self):
+        enforced, controls = {"x-amz-object-ownership": "BucketOwnerEnforced"}, {"ownershipControls": ""}
+        self.s3.put(self.bucket, headers=enforced).expect(409)
+        self.s3.put(other := f"{self.bucket}-other", headers={"x-amz-object-ownership": "Enforced"}).expect(400)
+        self.s3.put(other, headers=enforced | PUBLIC).expect(400, "InvalidBucketAclWithObjectOwnership")
+        self.s3.put(other, headers=enforced).expect()
+        self.s3.put(self.bucket, document := self.s3.get(other, query=controls).expect().body, controls).expect()
+        for bucket in self.bucket, other:
+            self.s3.put(f"{bucket}/key", headers=PRIVATE).expect()
+            for path, query in (bucket, ACL), (f"{bucket}/key", ACL), (f"{bucket}/key", {}):
+                self.s3.put(path, query=query, headers=PUBLIC).expect(400, "AccessControlListNotSupported")
+        link = self.s3.presign(2, "DELETE", self.bucket)
+        link.target += "&ownershipControls"
+        self.gateway.send(link).expect(403)
+        self.s3.delete(self.bucket, query=controls).expect(204)
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.s3.put(self.bucket, document, controls).expect(400, "InvalidBucketAclWithObjectOwnership")
+        self.s3.delete(self.bucket, query=controls).expect(204)
+        self.s3.get(self.bucket, query=controls).expect(404)
+        self.assertEqual(self.stranger_can(), {"list"})
+
+    def test_the_requests_of_mc_anonymous_set_none_fail_if_the_bucket_stays_public(self):
+        def put_as_mc(bucket, user, *actions):
+            kept = {"Action": ["s3:PutObject", *actions], "Effect": "Allow", "Principal": {"AWS": [user]},
+                    "Resource": ["*"], "Sid": ""}
+            policy = json.dumps({"Statement": [kept]}, separators=",:").encode()
+            self.s3.put(bucket, policy, POLICY).expect(204)
+            return self.s3.put(bucket, policy, POLICY, {"user-agent": "MinIO (linux; amd64) minio-go/v7 mc/1"})
+
+        put_as_mc(self.bucket, "*").expect(409)
+        put_as_mc(self.bucket, bob := "arn:aws:iam:::user/bob").expect(204)
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        for bucket, cause in (self.bucket, "its ACL"), (self.new_bucket("public"), "anonymous"):
+            self.assertIn(cause, put_as_mc(bucket, bob).expect(409).text("Message"))
+            put_as_mc(bucket, "*", "s3:GetBucketLocation").expect(204)  # This is "set upload".
+            for _ in range(2):
+                self.assertIn(cause, self.s3.delete(bucket, query=POLICY).expect(409).text("Message"))
+                self.gateway.unsigned("PUT", f"/{bucket}/key").expect(*DENIED)
+
     def test_the_document_of_an_acl_can_be_put_to_another_bucket(self):
         self.s3.put(other := f"{self.bucket}-other", headers={"x-amz-acl": "public-read"}).expect()
         self.s3.put(self.bucket, document := self.s3.get(other, query=ACL).expect().body, ACL).expect()
-        self.assertIn("get all", self.stranger_can())
+        self.assertEqual(self.stranger_can(), {"list"})
         self.s3.put(self.bucket, document.replace(b"AllUsers", b"AuthenticatedUsers"), ACL).expect(501)
 
     def test_public_read_is_accepted_only_for_a_key_that_is_public_anyway(self):
@@ -183,6 +278,33 @@ class Appenders(S3Test):
         self.backup.delete(self.path, query=self.backup.upload(self.path)).expect(204)
         self.assertEqual(self.backup.keys(self.bucket), ["key", "key2", "key3"])
         self.assert_holds(LARGE, self.path + "2", self.backup)
+
+    def test_it_can_repeat_a_write_of_the_same_bytes_which_changes_nothing(self):
+        backup, headers = self.backup, {"x-amz-meta-a": "1", "x-amz-tagging": "a=b"}
+        for key, write in {
+            "key": lambda path: backup.put(path, b"data", headers=headers),
+            "large": lambda path: backup.put(path, LARGE),
+            "copy": lambda path: backup.copy(self.path, path),
+            "parts": lambda path: backup.put_parts(path, {1: SMALL}),
+            "form": lambda _: self.gateway.send(backup.form(4, self.bucket, {"key": "form"})),
+        }.items():
+            first, before = write(path := f"{self.bucket}/{key}"), self.areg("stat", "--json", path)
+            again = write(path).expect(first.status)
+            self.assertEqual((again.body, again.headers["etag"]), (first.body, first.headers["etag"]))
+            self.assertEqual(self.areg("stat", "--json", path), before)
+        self.assertEqual(self.s3.get(self.bucket, query={"uploads": ""}).texts("Upload"), [])
+        for other in {"x-amz-meta-a": "2"}, {"x-amz-tagging": "a=c"}:
+            backup.put(self.path, b"data", headers=headers | other).expect(*DENIED)
+        backup.put(self.path, b"data", headers=headers | {"if-none-match": "*"}).expect(412)
+
+    def test_its_slow_put_fails_once_the_user_is_removed(self):
+        with self.backup.hold("PUT", self.path, b"data") as slow:
+            begun = time.monotonic()
+            harness.must(user_command(self.users.file, "del", "backup"))
+            self.assertTrue(self.gateway.reload())
+            harness.wait_until(lambda: time.monotonic() > begun + 0.1, 1, "it counts as slow")
+            slow.finish().expect(403, "InvalidAccessKeyId")
+        self.assertEqual(self.s3.keys(self.bucket), [])
 
     def test_it_tries_every_operation_and_destroys_nothing(self):
         def state():

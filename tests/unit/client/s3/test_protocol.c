@@ -102,7 +102,7 @@ static void test_labels_keep_their_stored_bytes(void **state)
 {
     (void)state;
     const struct bucket bucket = {.id = 7, .is_deleting = true, .created_s = 5, .owner = "al"};
-    const struct s3_label label = {7, {0xAB}, 2, ALGORITHM_SHA256, true, 0};
+    const struct s3_label label = {7, {0xAB}, 2, ALGORITHM_SHA256, true, 0, false};
     uint8_t encoded[AREG_LABEL_BYTES_MAX];
     char text[2 * sizeof encoded + 1];
     assert_string_equal(hex_print(encoded, bucket_encode(&bucket, encoded), text),
