@@ -39,7 +39,8 @@ struct visitor {
 };
 
 struct door {
-    int listen_fd;
+    int listen_fds[GATE_LISTENER_COUNT_MAX];
+    atomic_uint listen_count;
     int epoll_fd;
     int stop_fd;
     int wake_fd;
@@ -215,12 +216,12 @@ static void greet(struct door *door, int fd, const struct sockaddr *from, sockle
         dismiss(door, visitor);
 }
 
-static void accept_visitors(struct door *door)
+static void accept_visitors(struct door *door, int listen_fd)
 {
     for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
         struct sockaddr_storage from;
         socklen_t from_bytes = sizeof from;
-        const int fd = accept4(door->listen_fd, (struct sockaddr *)&from, &from_bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        const int fd = accept4(listen_fd, (struct sockaddr *)&from, &from_bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0) {
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
                 listener_note_shortage(errno);
@@ -263,13 +264,13 @@ static void *run(void *arg)
         for (int i = 0; i < event_count; i++) {
             if (events[i].data.ptr == &door->stop_fd)
                 return NULL;
-            if (events[i].data.ptr == &door->listen_fd)
+            if (events[i].data.ptr == door->listen_fds)
                 has_more = true;
             else
                 hear(door, events[i].data.ptr);
         }
-        if (has_more)
-            accept_visitors(door); /* last, since it may dismiss a visitor that has an event */
+        for (unsigned i = 0; has_more && i < atomic_load(&door->listen_count); i++)
+            accept_visitors(door, door->listen_fds[i]); /* last, since it may dismiss a visitor that has an event */
     }
 }
 
@@ -285,7 +286,9 @@ static void door_free(struct door *door)
         stream_close(arrival->stream);
         free(arrival);
     }
-    const int fds[] = {door->listen_fd, door->epoll_fd, door->stop_fd};
+    for (unsigned i = 0; i < atomic_load(&door->listen_count); i++)
+        close(door->listen_fds[i]);
+    const int fds[] = {door->epoll_fd, door->stop_fd};
     for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++)
         if (fds[i] >= 0)
             close(fds[i]);
@@ -303,10 +306,19 @@ static unsigned visitor_count_max(void)
     return is_low ? (unsigned)limit.rlim_cur / 2 : HANDSHAKE_COUNT_MAX;
 }
 
-static bool watch(struct door *door, int *fd)
+static bool watch(struct door *door, int fd, void *mark)
 {
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = fd};
-    return epoll_ctl(door->epoll_fd, EPOLL_CTL_ADD, *fd, &event) == 0;
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = mark};
+    return epoll_ctl(door->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+bool door_add_listener(struct door *door, int listen_fd)
+{
+    const unsigned count = atomic_load(&door->listen_count);
+    CHECK(count < GATE_LISTENER_COUNT_MAX);
+    door->listen_fds[count] = listen_fd;
+    atomic_store(&door->listen_count, count + 1);
+    return watch(door, listen_fd, door->listen_fds);
 }
 
 struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *options)
@@ -317,7 +329,6 @@ struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *op
         return NULL;
     }
     *made = (struct door){
-        .listen_fd = listen_fd,
         .epoll_fd = epoll_create1(EPOLL_CLOEXEC),
         .stop_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
         .wake_fd = wake_fd,
@@ -329,7 +340,7 @@ struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *op
         .list = allow_ref(options->list),
     };
     pthread_mutex_init(&made->lock, NULL);
-    if (!watch(made, &made->listen_fd) || !watch(made, &made->stop_fd) ||
+    if (!door_add_listener(made, listen_fd) || !watch(made, made->stop_fd, &made->stop_fd) ||
         pthread_create(&made->thread, NULL, run, made) != 0) {
         door_free(made);
         return NULL;

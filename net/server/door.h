@@ -25,6 +25,8 @@ struct arrival {
  * NULL without memory, threads or descriptors.
  */
 struct door *door_open(int listen_fd, int wake_fd, const struct gate_options *options);
+/** As gate_add_listener(). */
+bool door_add_listener(struct door *door, int listen_fd) MUST_USE;
 /** NULL is allowed. */
 void door_close(struct door *door);
 

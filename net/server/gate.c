@@ -236,6 +236,11 @@ void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed
     door_set_list(gate->door, list, is_confirmed);
 }
 
+bool gate_add_listener(struct gate *gate, int listen_fd)
+{
+    return door_add_listener(gate->door, listen_fd);
+}
+
 void gate_set_key(struct gate *gate, const struct key_pair *own)
 {
     door_set_key(gate->door, own);

@@ -62,6 +62,13 @@ void gate_set_list(struct gate *gate, struct allow_list *list, bool is_confirmed
 /** Prove another key on new connections; any thread. */
 void gate_set_key(struct gate *gate, const struct key_pair *own);
 
+enum { GATE_LISTENER_COUNT_MAX = 8 };
+/**
+ * Accept connections from one more socket, which it takes, also after an error. Only for the thread that has opened the
+ * server. False: out of memory.
+ */
+bool gate_add_listener(struct gate *gate, int listen_fd) MUST_USE;
+
 /** An address that has made open connections. */
 struct open_caller {
     char address[CALLER_ADDRESS_BYTES];

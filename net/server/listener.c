@@ -28,6 +28,7 @@ struct endpoint {
     bool has_brackets;
     uint32_t zone; /* the interface after '%'; 0: none */
     uint16_t port; /* 0: a free one */
+    bool is_further;
 };
 
 /** As address_is_valid(), but host and port may be "*". */
@@ -76,7 +77,7 @@ static bool print_bound(int fd, char bound[ADDRESS_BYTES_MAX + 1])
 static int listen_at(const struct sockaddr *ip, const struct endpoint *endpoint, char bound[ADDRESS_BYTES_MAX + 1])
 {
     const int on = 1;
-    const int off = 0;
+    const int is_further = endpoint->is_further;
     const bool is_v6 = ip->sa_family == AF_INET6;
     union ip_address at;
     const socklen_t at_bytes = is_v6 ? sizeof at.v6 : sizeof at.v4;
@@ -88,7 +89,8 @@ static int listen_at(const struct sockaddr *ip, const struct endpoint *endpoint,
     if (fd < 0)
         return -1;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-        (!is_v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0) && stream_set_options(fd) &&
+        (!is_v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &is_further, sizeof is_further) == 0) &&
+        (!is_further || setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on) == 0) && stream_set_options(fd) &&
         bind(fd, &at.any, at_bytes) == 0 && listen(fd, SOMAXCONN) == 0 && print_bound(fd, bound))
         return fd;
     const int cause = errno;
@@ -123,9 +125,9 @@ static int listen_at_first(int *fd, const struct endpoint *endpoint, char bound[
     return cause;
 }
 
-enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1], char why[NET_WHY_BYTES])
+static enum areg_error open_endpoint(int *fd, const char *address, struct endpoint endpoint,
+                                     char bound[ADDRESS_BYTES_MAX + 1], char why[NET_WHY_BYTES])
 {
-    struct endpoint endpoint = {0};
     if (!parse(address, &endpoint)) {
         snprintf(why, NET_WHY_BYTES,
                  "an address must have the form tcp://HOST:PORT, not \"%.128s\"; for example tcp://10.0.0.1:7600 or "
@@ -149,6 +151,31 @@ enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_B
     char text[64];
     snprintf(why, NET_WHY_BYTES, "cannot listen on %s: %s", address, strerror_r(cause, text, sizeof text));
     return AREG_EIO;
+}
+
+enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1], char why[NET_WHY_BYTES])
+{
+    return open_endpoint(fd, address, (struct endpoint){0}, bound, why);
+}
+
+enum areg_error listener_open_further(int *fd, const char *address, char why[NET_WHY_BYTES])
+{
+    char bound[ADDRESS_BYTES_MAX + 1];
+    return open_endpoint(fd, address, (struct endpoint){.is_further = true}, bound, why);
+}
+
+bool listener_is_hidden(const char *address, const char *bound, char why[NET_WHY_BYTES])
+{
+    char name[ADDRESS_BYTES_MAX + 1];
+    char number[ADDRESS_BYTES_MAX + 1];
+    if (!listener_needs_lookup(address) || address_scope(address) == ADDRESS_LOOPBACK ||
+        address_scope(bound) != ADDRESS_LOOPBACK)
+        return false;
+    address_split(address, name);
+    address_split(bound, number);
+    snprintf(why, NET_WHY_BYTES, "the name %.120s leads to the loopback address %.40s here (see /etc/hosts)", name,
+             number);
+    return true;
 }
 
 bool listener_needs_lookup(const char *address)

@@ -19,6 +19,15 @@ enum { NET_WHY_BYTES = 256 };
 enum areg_error listener_open(int *fd, const char *address, char bound[ADDRESS_BYTES_MAX + 1],
                               char why[NET_WHY_BYTES]) MUST_USE;
 
+/**
+ * A socket beside that of listener_open(). Its "[::]" leaves IPv4 to the first one. The machine need not have the
+ * address yet, because IPv6 addresses often come late in a boot.
+ */
+enum areg_error listener_open_further(int *fd, const char *address, char why[NET_WHY_BYTES]) MUST_USE;
+
+/** Whether `address` has a name other than localhost, and has led to a loopback address. `why` then says so. */
+bool listener_is_hidden(const char *address, const char *bound, char why[NET_WHY_BYTES]);
+
 /** Whether listener_open() would ask the resolver, and so might block: HOST is neither a number nor an interface. */
 bool listener_needs_lookup(const char *address);
 

@@ -1,6 +1,8 @@
 #include "server/daemon/listen.h"
 
+#include "core/address.h"
 #include "core/os/clock.h"
+#include "net/server/gate.h"
 #include "net/socket/lookup.h"
 
 #include <poll.h>
@@ -10,6 +12,8 @@
 #include <unistd.h>
 
 enum { RETRY_MS = 500, SLOW_LOOKUP_MS = 2000 };
+
+_Static_assert((int)LOOKUP_NUMBER_MAX <= (int)GATE_LISTENER_COUNT_MAX, "each address of a name gets a socket");
 
 /* A host that does not listen yet. */
 struct attempt {
@@ -72,6 +76,90 @@ static enum areg_error resolve(const struct attempt *attempt, const char *addres
     return error == AREG_ECANCELED ? error : AREG_OK;
 }
 
+/* A host that joins with keys serves nobody before it has the cluster's list. */
+static bool admits_only_keys(const struct host *host)
+{
+    return host->keyring &&
+           (host->first_list->closing.is_closed || (host->has_keyed_seed && host->first_list->record_count == 0));
+}
+
+/* Whether a host of the cluster file has the same port on another loopback address, as in a trial on one machine. */
+static bool shares_port(const struct attempt *attempt, const char *own)
+{
+    const struct cluster *cluster = attempt->host->cluster;
+    const uint64_t until_ms = clock_now_ms() + SLOW_LOOKUP_MS;
+    for (const struct cluster_host *other = cluster->hosts; other < cluster->hosts + cluster->host_count; other++) {
+        if (host_id_equal(&other->id, &attempt->host->id) ||
+            strcmp(strrchr(other->address, ':'), strrchr(own, ':')) != 0)
+            continue;
+        const uint64_t now_ms = clock_now_ms();
+        struct lookup *lookup = now_ms < until_ms ? lookup_start(other->address) : NULL;
+        struct numbers numbers;
+        const bool is_found = lookup && await(attempt, lookup_fd(lookup), (int)(until_ms - now_ms)) == AREG_OK &&
+                              lookup_take(lookup, &numbers) && numbers.count > 0;
+        lookup_drop(lookup);
+        if (is_found && address_scope(numbers.at[0]) == ADDRESS_LOOPBACK && strcmp(numbers.at[0], own) != 0)
+            return true;
+    }
+    return false;
+}
+
+static void add_address(const struct attempt *attempt, const char *address)
+{
+    char why[NET_WHY_BYTES];
+    const enum areg_error error = service_add_address(*attempt->service, address, why);
+    if (error == AREG_OK)
+        log_write(attempt->host->log, LOG_INFO, "also listening on %s", address);
+    else if (error != AREG_EINVAL) /* which means a kernel without IPv6 */
+        log_write(attempt->host->log, LOG_WARN, "%s; clients that use it cannot reach this host", why);
+}
+
+/* Other machines resolve the name to an address that is not known here, and that DHCP may give out only later. */
+static enum areg_error start_hidden(const struct attempt *attempt, const char *number, const char cause[NET_WHY_BYTES])
+{
+    struct host *host = attempt->host;
+    const char *port = strrchr(number, ':');
+    char any[ADDRESS_BYTES_MAX + 1];
+    snprintf(any, sizeof any, "tcp://0.0.0.0%s", port);
+    enum areg_error error = admits_only_keys(host) && !shares_port(attempt, number)
+                                ? service_start(attempt->service, host, any, attempt->why)
+                                : AREG_EBUSY;
+    if (error == AREG_OK) {
+        log_write(host->log, LOG_INFO, "%s, so this host listens on all addresses; to choose one, set listen", cause);
+        snprintf(any, sizeof any, "tcp://[::]%s", port);
+        add_address(attempt, any);
+    }
+    if (error != AREG_EBUSY)
+        return error;
+    error = service_start(attempt->service, host, number, attempt->why);
+    if (error == AREG_OK)
+        log_write(host->log, LOG_WARN,
+                  "%s, so other machines cannot reach this host. Correct that entry, or set listen to tcp://IP%s%s",
+                  cause, port,
+                  admits_only_keys(host) ? "" : "; everybody who reaches that address gets in without a key");
+    return error;
+}
+
+/* Some clients may have only one kind of address, or only one of the networks. */
+static void add_others(const struct attempt *attempt, const char *address, const struct numbers *numbers,
+                       unsigned bound_index)
+{
+    const char *bound = numbers->at[bound_index];
+    for (unsigned i = 0; i < numbers->count; i++) {
+        const char *number = numbers->at[i];
+        bool is_new = strcmp(number, bound) != 0 && address_scope(number) == ADDRESS_ANYWHERE;
+        for (unsigned j = 0; j < i; j++)
+            is_new &= strcmp(number, numbers->at[j]) != 0;
+        if (is_new && admits_only_keys(attempt->host))
+            add_address(attempt, number);
+        else if (is_new)
+            log_write(attempt->host->log, LOG_WARN,
+                      "%s also resolves to %s, but a host that admits clients without a key listens only on %s. For "
+                      "all addresses, of IPv4 and IPv6, set listen to tcp://[::]%s",
+                      address, number, bound, strrchr(bound, ':'));
+    }
+}
+
 /* AREG_ENOTFOUND: the name does not resolve. AREG_EUNAVAIL: it resolves to another machine, maybe to our last one. */
 static enum areg_error try_address(const struct attempt *attempt, const char *address)
 {
@@ -86,7 +174,12 @@ static enum areg_error try_address(const struct attempt *attempt, const char *ad
         return AREG_ENOTFOUND;
     }
     for (unsigned i = 0; i < numbers.count; i++) {
-        error = service_start(attempt->service, attempt->host, numbers.at[i], attempt->why);
+        char cause[NET_WHY_BYTES];
+        const bool is_hidden = listener_is_hidden(address, numbers.at[i], cause);
+        error = is_hidden ? start_hidden(attempt, numbers.at[i], cause)
+                          : service_start(attempt->service, attempt->host, numbers.at[i], attempt->why);
+        if (error == AREG_OK && !is_hidden)
+            add_others(attempt, address, &numbers, i);
         if (error != AREG_EINVAL)
             return error;
     }

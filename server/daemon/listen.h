@@ -10,6 +10,9 @@
  *
  * A name is looked up again and again, until it resolves to an address of this machine: a container often starts before
  * its name is published. AREG_ECANCELED: SIGTERM or SIGINT, which the caller has blocked, is pending.
+ *
+ * A host of a closed cluster listens on every address of the name, and on all addresses of the machine if the name
+ * leads to loopback. Any other host would let in more strangers that way, so it only warns.
  */
 enum areg_error listen_and_serve(struct service **service, struct host *host, char why[NET_WHY_BYTES]) MUST_USE;
 

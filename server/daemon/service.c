@@ -648,6 +648,16 @@ const char *service_address(const struct service *service)
     return tcp_server_address(service->server);
 }
 
+enum areg_error service_add_address(struct service *service, const char *address, char why[NET_WHY_BYTES])
+{
+    int fd;
+    const enum areg_error error = listener_open_further(&fd, address, why);
+    if (error != AREG_OK || gate_add_listener(service->gate, fd))
+        return error;
+    snprintf(why, NET_WHY_BYTES, "cannot listen on %s: out of memory", address);
+    return AREG_ENOMEM;
+}
+
 bool service_lacks_quorum(struct service *service)
 {
     const bool lacks_quorum = fence_lacks_quorum(heartbeat_lock(service->heartbeat)->fence);

@@ -19,6 +19,8 @@ enum areg_error service_start(struct service **service, struct host *host, const
                               char why[NET_WHY_BYTES]) MUST_USE;
 /** Where it listens, with the number of the port; lent for the life of the service. */
 const char *service_address(const struct service *service);
+/** For a host with a key: serve one more address. Errors are those of listener_open(), and AREG_ENOMEM. */
+enum areg_error service_add_address(struct service *service, const char *address, char why[NET_WHY_BYTES]) MUST_USE;
 /** fence_lacks_quorum(), for a host that has a store. */
 bool service_lacks_quorum(struct service *service);
 /** Accept nothing more, finish what was accepted, send the replies, end the threads, and free. */
