@@ -47,7 +47,7 @@ struct host_status {
     bool has_genesis;
     struct config_id genesis; /* the digest of its cluster file */
     struct status_number uptime_s;
-    bool serves_metrics;
+    struct json_field metrics_address;
     bool skips_sync;
     bool is_unready;
     bool has_lost_data;

@@ -52,6 +52,14 @@ static const char *successor_word(const struct advised_host *host)
     return host->successor == SUCCESSOR_OTHER ? NEW_HOST : host->id.text;
 }
 
+static void add_successor(struct advised_words *words, const struct advised_host *host)
+{
+    if (host->heir)
+        text_append(add(words, host->heir->id.text), ADVISED_WORD_BYTES, "@%s", host->heir->address);
+    else
+        add(words, successor_word(host));
+}
+
 static void add_rescue(struct advised_words *words, const struct advised_command *command, const char *code)
 {
     add(words, "rescue");
@@ -95,7 +103,7 @@ void advised_command_words(const struct cluster_view *view, const struct advised
         add(words, "apply");
         for (unsigned i = 0; i < command->host_count; i++) {
             add_pair(words, "replace", command->hosts[i].id.text);
-            add(words, successor_word(&command->hosts[i]));
+            add_successor(words, &command->hosts[i]);
         }
         add_pair(words, "--pool", command->pool);
         break;
@@ -119,7 +127,10 @@ void advised_command_words(const struct cluster_view *view, const struct advised
         break;
     case VERB_HOST_ADD:
         add_pair(words, "host", "add");
-        add(words, NEW_HOST);
+        if (command->host_count > 0)
+            add_successor(words, &command->hosts[0]);
+        else
+            add(words, NEW_HOST);
         break;
     case VERB_POOL_SET:
         add_pair(words, "pool", "set");
@@ -128,4 +139,6 @@ void advised_command_words(const struct cluster_view *view, const struct advised
         add_pair(words, "--on", command->is_on_all ? "all" : NULL);
         break;
     }
+    if (command->is_detached)
+        add(words, "--no-wait");
 }

@@ -14,14 +14,14 @@ enum advised_verb {
     VERB_HOST_MOVE,   /* host move s2@tcp://h9:7600, for the hosts of host_may_have_moved() */
     /* These make `pool` tolerate a failure. */
     VERB_RECODE,   /* apply --pool data recode repl:3 add NEW@ADDRESS */
-    VERB_HOST_ADD, /* host add NEW@ADDRESS */
+    VERB_HOST_ADD, /* host add NEW@ADDRESS; or with a host, its heir */
     VERB_POOL_SET, /* pool set data --code repl:3 */
 };
 
 struct advised_host {
     struct host_id id;
     enum successor successor;  /* what the admin prepares before the command */
-    const struct member *heir; /* with SUCCESSOR_NONE: it has taken this host's place already; or NULL */
+    const struct member *heir; /* with SUCCESSOR_NONE: it takes this host's place, or has done so; or NULL */
 };
 
 /** It borrows from the view. */
@@ -33,6 +33,7 @@ struct advised_command {
     bool has_code;
     struct code code;
     bool is_forced;
+    bool is_detached;     /* --no-wait */
     const char *on_lost;  /* the value of --on-lost, or NULL */
     unsigned added_count; /* VERB_RECODE: new hosts */
     bool is_on_all;       /* VERB_POOL_SET: --on all */

@@ -66,7 +66,7 @@ static unsigned count_judges(struct inquiry *inquiry, unsigned first, unsigned h
     const enum areg_error error = hosts_ask(inquiry, hosts, host_count, clock_now_ns() + ROLL_CALL_NS);
     for (const struct host_asked *host = hosts; host < hosts + host_count && !error; host++)
         count += host_is_there(host) && !host->status.is_fenced && !host_is_foreign(host, inquiry->map->cluster) &&
-                 host->status.serves_metrics;
+                 host->status.metrics_address.text;
     hosts_free(hosts, host_count);
     return count;
 }

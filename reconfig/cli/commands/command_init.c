@@ -8,6 +8,8 @@
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/setup_files.h"
+#include "reconfig/cli/print/hinted.h"
+#include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/plan/advise.h"
 #include "reconfig/run/allow_place.h"
 
@@ -80,6 +82,17 @@ static void print_data_preparation(const char *machine, const char *data)
     putchar('\n');
 }
 
+/* Begin a command for this shell. Its variables, such as those of the image, would override the folder's settings. */
+static void print_without(const char *const *variables)
+{
+    fputs("  ", stdout);
+    for (const char *before = "env "; *variables; variables++)
+        if (secure_getenv(*variables)) {
+            printf("%s-u %s ", before, *variables);
+            before = "";
+        }
+}
+
 /* Without -n or -f, ssh would swallow the lines that are pasted after it. */
 static void print_start(const struct setup *setup, unsigned index, const char *dir)
 {
@@ -90,7 +103,17 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
         print_data_preparation(machine, setup->data);
         printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
     } else if (setup->hosts[index].is_local) {
-        fputs("  aregd -c ", stdout);
+        static const char *const variables[] = {"AREG_ID",
+                                                "AREG_LISTEN",
+                                                "AREG_DATA",
+                                                "AREG_GENESIS",
+                                                "AREG_JOIN",
+                                                "AREG_METRICS_LISTEN",
+                                                "AREG_SECURITY_SECRET",
+                                                "AREG_SECURITY_ALLOW",
+                                                NULL};
+        print_without(variables);
+        fputs("aregd -c ", stdout);
         print_path(dir, host->id.text, SETUP_HOST_SETTINGS);
         puts(" &");
     } else {
@@ -101,8 +124,10 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
 static void print_gateway_steps(const struct setup_gateway *gateway, const char *dir)
 {
     printf("\nCreate the object pool, start an S3 gateway for this machine, and set the variables of S3 clients:\n"
-           "  %s\n  areg-s3 serve --listen %s --config ",
-           gateway->pool_command, gateway->listen);
+           "  %s\n",
+           gateway->pool_command);
+    print_without((const char *const[]){"AREG_S3_METRICS", "AREG_S3_TLS_CERT", "AREG_S3_TLS_KEY", NULL});
+    printf("areg-s3 serve --listen %s --config ", gateway->listen);
     print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
     fputs(" --users ", stdout);
     print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
@@ -366,79 +391,128 @@ const struct command command_init = {
 
 /* ---------------------------------------------------------------- init-host */
 
-/* A folder whose key may not be listed would only mislead, so it goes. */
-static enum exit_code list_key(struct admin *admin, const struct allow_record *record, const char *path)
-{
-    struct allow_place place = {.admin = admin};
-    const enum exit_code code =
-        allow_place_edit(&place, &(struct allow_edit){.kind = EDIT_ADD, .record = *record}, false);
-    allow_place_fini(&place);
-    if (code) {
-        file_remove_tree(path);
-        call_warn(admin->call, "the host's folder was not kept; repeat the command");
-    }
-    return code;
-}
-
-static void print_later_steps(const struct call *call, const struct setup *setup, char *path)
-{
-    const unsigned index = setup->cluster.host_count - 1;
-    const struct cluster_host *host = &setup->cluster.hosts[index];
-    if (call->flags.json) {
-        struct json_writer json = json_begin_document(stdout);
-        json_string(&json, "id", host->id.text);
-        json_string(&json, "address", host->address);
-        json_text(&json, "directory", path);
-        json_end_document(&json);
-        return;
-    }
-    fputs("created ", stdout);
-    escape_print_message(stdout, path);
-    printf("%s. Next:\n", setup->is_open ? "" : ", and listed its key");
-    *strrchr(path, '/') = 0;
-    if (!setup->hosts[index].is_local)
-        print_copy(setup, index, path);
-    print_start(setup, index, path);
-    call_print(call, stdout, "  areg-reconfig host add %s@%s\n", host->id.text, host->address);
-}
-
-static enum exit_code write_later_host(struct admin *admin, const struct setup *setup, const char *parent)
-{
-    char dir[PATH_MAX];
-    char path[PATH_MAX];
-    char why[WHY_TEXT_BYTES];
+/* One run of the command. */
+struct later_host {
+    struct admin *admin;
+    const char *parent;
+    struct cluster_view view;
+    struct setup setup;
+    struct member member;
+    struct newcomer_advice advice;
     struct allow_record record;
-    snprintf(dir, sizeof dir, "%s/%s", parent, setup->cluster.hosts[setup->cluster.host_count - 1].id.text);
-    (void)mkdir(parent, S_IRWXU); /* If that fails, the next step says why. */
-    const enum areg_error error = setup_write(setup, dir, path, &record, why);
-    if (error)
-        return call_fail_error(admin->call, error, "%s", why);
-    const enum exit_code code = setup->is_open ? EXIT_CODE_OK : list_key(admin, &record, path);
-    if (!code)
-        print_later_steps(admin->call, setup, path);
+    char path[PATH_MAX]; /* of its folder */
+};
+
+static enum exit_code list_key(struct later_host *later)
+{
+    struct allow_place place = {.admin = later->admin};
+    inquiry_renew(later->admin->inquiry);
+    const enum exit_code code =
+        allow_place_edit(&place, &(struct allow_edit){.kind = EDIT_ADD, .record = later->record}, false);
+    allow_place_fini(&place);
     return code;
 }
 
-static enum exit_code prepare_later_host(struct admin *admin, const struct setup_wish *wish, struct setup *setup,
-                                         const struct cluster_view *view)
+static void print_later_document(const struct later_host *later)
 {
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "id", later->member.id.text);
+    json_string(&json, "address", later->member.address);
+    json_text(&json, "directory", later->path);
+    json_end_document(&json);
+}
+
+/* `listing` is the outcome of list_key(). */
+static void print_later_steps(struct later_host *later, enum exit_code listing)
+{
+    const struct setup *setup = &later->setup;
+    const unsigned index = setup->cluster.host_count - 1;
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    fputs("created ", stdout);
+    escape_print_message(stdout, later->path);
+    if (listing)
+        printf(", but its key is not listed. Add it to the allow file of each host that runs, and send these SIGHUP:\n"
+               "  areg-reconfig allow add %s %s --role host --file /etc/areg/allow.conf\nNext:\n",
+               later->member.id.text, public_key_print(&later->record.key, key));
+    else
+        printf("%s. Next:\n", setup->is_open ? "" : ", and listed its key");
+    *strrchr(later->path, '/') = 0;
+    if (!setup->hosts[index].is_local)
+        print_copy(setup, index, later->path);
+    print_start(setup, index, later->path);
+    struct hinted hinted;
+    newcomer_advice_print(hinted_open(&hinted, later->admin->call, stdout), &later->view, &later->advice);
+    hinted_close(&hinted);
+}
+
+static enum exit_code write_later_host(struct later_host *later)
+{
+    const struct call *call = later->admin->call;
+    char dir[PATH_MAX];
+    char why[WHY_TEXT_BYTES];
+    snprintf(dir, sizeof dir, "%s/%s", later->parent, later->member.id.text);
+    (void)mkdir(later->parent, S_IRWXU); /* If that fails, the next step says why. */
+    const enum areg_error error = setup_write(&later->setup, dir, later->path, &later->record, why);
+    if (error)
+        return call_fail_error(call, error, "%s", why);
+    const enum exit_code code = later->setup.is_open ? EXIT_CODE_OK : list_key(later);
+    /* A folder whose key may not be listed would only mislead. But a rescue needs it before there is a majority. */
+    if (code && !(code == EXIT_CODE_UNAVAILABLE && later->advice.needs_rescue && !call->flags.json)) {
+        file_remove_tree(later->path);
+        call_warn(call, "the host's folder was not kept; repeat the command");
+        return code;
+    }
+    if (call->flags.json)
+        print_later_document(later);
+    else
+        print_later_steps(later, code);
+    return code;
+}
+
+/* Hosts on one machine need different ports for their metrics. */
+static void list_other_hosts(struct later_host *later)
+{
+    struct cluster *cluster = &later->setup.cluster;
+    for (unsigned i = 0; i < later->view.host_count && i < HOST_COUNT_MAX; i++) {
+        const struct host_asked *host = &later->view.hosts[i];
+        cluster->hosts[cluster->host_count++].id = host->id;
+        memcpy(cluster->hosts[i].address, host->address, sizeof host->address);
+        status_copy_text(&host->status.metrics_address, later->setup.hosts[i].metrics,
+                         sizeof later->setup.hosts[i].metrics);
+    }
+    setup_add_prepared(&later->setup, later->parent);
+}
+
+static enum exit_code prepare_later_host(struct later_host *later, const struct setup_wish *wish)
+{
+    struct admin *admin = later->admin;
+    struct setup *setup = &later->setup;
+    struct cluster_view *view = &later->view;
     char why[WHY_TEXT_BYTES];
     setup->is_open = !admin->inquiry->port->is_secure;
     memcpy(setup->cluster.name, admin->inquiry->cluster->name, sizeof setup->cluster.name);
-    if (setup_make_later(setup, wish, view->shards.map, why) != AREG_OK)
+    hosts_take_facts(view->hosts, view->host_count);
+    list_other_hosts(later);
+    if (setup_make_later(setup, wish, why) != AREG_OK)
         return call_fail_usage(admin->call, "%s", why);
-    const struct host_id *id = &setup->cluster.hosts[setup->cluster.host_count - 1].id;
+    const struct cluster_host *own = &setup->cluster.hosts[setup->cluster.host_count - 1];
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         struct seed *seed = &setup->join[setup->join_count];
         if (!host_is_there(host) || setup->join_count == HOST_COUNT_MAX)
             continue;
-        if (host_id_equal(&host->id, id))
-            return call_fail(admin->call, EXIT_CODE_CONFLICT, "a host %s runs at %s; choose another id", id->text,
+        if (host_id_equal(&host->id, &own->id))
+            return call_fail(admin->call, EXIT_CODE_CONFLICT, "a host %s runs at %s; choose another id", own->id.text,
                              host->address);
+        if (strcasecmp(host->address, own->address) == 0)
+            return call_fail_usage(admin->call, "%s runs at %s; hosts on one machine need different ports",
+                                   host->id.text, host->address);
         snprintf(seed->address, sizeof seed->address, "%s", host->address);
         seed->has_key = !setup->is_open && host_key(host, &seed->key);
         setup->join_count += setup->is_open || seed->has_key;
     }
+    later->member.id = own->id;
+    memcpy(later->member.address, own->address, sizeof own->address);
+    newcomer_advise(view, &later->member, &later->advice);
     return setup->join_count > 0 ? EXIT_CODE_OK : admin_fail(admin, AREG_EUNAVAIL);
 }
 
@@ -458,17 +532,18 @@ static enum exit_code run_init_host(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     wish.words = call->words;
-    struct setup *setup = calloc(1, sizeof *setup);
-    if (!setup)
+    struct later_host *later = calloc(1, sizeof *later);
+    if (!later)
         return admin_fail(admin, AREG_ENOMEM);
-    struct cluster_view view;
-    code = admin_take_view(admin, VIEW_ALL_QUICK, &view);
+    later->admin = admin;
+    later->parent = parent;
+    code = admin_take_view(admin, VIEW_ALL_LIST, &later->view);
     if (!code)
-        code = prepare_later_host(admin, &wish, setup, &view);
+        code = prepare_later_host(later, &wish);
     if (!code)
-        code = write_later_host(admin, setup, parent);
-    view_drop(&view);
-    free(setup);
+        code = write_later_host(later);
+    view_drop(&later->view);
+    free(later);
     return code;
 }
 
@@ -479,7 +554,8 @@ const struct command command_init_host = {
     .text =
         "Create the folder ID with all that a later host needs, as init does for the first ones: its settings and,\n"
         "in a secured cluster, a new key, which is added to the allow-list. Then print the commands that start the\n"
-        "host, and add it. ID may be that of a host whose machine is lost.",
+        "host, and add it. While a member is down, they replace that member. ID and ADDRESS may be those of a lost "
+        "host.",
     .examples = "  areg-reconfig init-host s6@10.0.0.6 -o " DIR_DEFAULT "\n",
     .word_count_min = 1,
     .word_count_max = 1,

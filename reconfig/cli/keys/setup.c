@@ -213,6 +213,17 @@ static bool is_port_taken(const struct cluster *cluster, const struct cluster_ho
     return false;
 }
 
+static bool is_metrics_port_taken(const struct setup *setup, unsigned index, unsigned long port)
+{
+    for (unsigned i = 0; i < index; i++) {
+        const char *colon = strrchr(setup->hosts[i].metrics, ':');
+        if (colon && strtoul(colon + 1, NULL, 10) == port &&
+            are_neighbours(&setup->cluster.hosts[i], &setup->cluster.hosts[index]))
+            return true;
+    }
+    return false;
+}
+
 /* Hosts on one machine take consecutive ports. `rank` counts those before this one. */
 static enum areg_error choose_metrics(struct setup *setup, unsigned index, const char *text, unsigned rank,
                                       char why[WHY_TEXT_BYTES])
@@ -235,7 +246,9 @@ static enum areg_error choose_metrics(struct setup *setup, unsigned index, const
                         "0.0.0.0:" METRICS_PORT_DEFAULT,
                         text);
     char *colon = strrchr(address, ':');
-    const unsigned long port = strtoul(colon + 1, NULL, 10) + rank;
+    unsigned long port = strtoul(colon + 1, NULL, 10) + rank;
+    while (is_metrics_port_taken(setup, index, port))
+        port++;
     if (port > UINT16_MAX)
         return why_fail(why, AREG_EINVAL, "hosts on one machine take consecutive ports: give --metrics a lower one");
     if (is_port_taken(cluster, &cluster->hosts[index], port))
@@ -357,21 +370,27 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
     return error ? error : cluster_validate_addresses(cluster, why);
 }
 
-enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, const struct map *map,
-                                 char why[WHY_TEXT_BYTES])
+enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
 {
     struct cluster *cluster = &setup->cluster;
     const char *word = wish->words[0];
     const size_t id_bytes = strcspn(word, "@");
     if (!word[id_bytes] || strpbrk(word, ",="))
         return why_fail(why, AREG_EINVAL, "give one host as ID@ADDRESS, like s6@10.0.0.6; not \"%.160s\"", word);
-    /* The host may take the place of a lost one with its id. */
-    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
-        if (strlen(host->id.text) == id_bytes && strncmp(host->id.text, word, id_bytes) == 0)
+    char address[ADDRESS_BYTES_MAX + 1] = "";
+    (void)complete_address(word + id_bytes + 1, address, HOST_PORT_DEFAULT); /* add_hosts() reports its problem. */
+    uint16_t count = 0;
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct cluster_host host = cluster->hosts[i];
+        const struct setup_host place = setup->hosts[i];
+        setup->hosts[i] = (struct setup_host){0};
+        if ((strlen(host.id.text) == id_bytes && strncmp(host.id.text, word, id_bytes) == 0) ||
+            strcasecmp(host.address, address) == 0)
             continue;
-        cluster->hosts[cluster->host_count].id = host->id;
-        memcpy(cluster->hosts[cluster->host_count++].address, host->address, sizeof host->address);
+        cluster->hosts[count] = host;
+        setup->hosts[count++] = place;
     }
+    cluster->host_count = count;
     if (take_data(setup, wish->data, why) || add_hosts(cluster, word, why))
         return AREG_EINVAL;
     return place_hosts(setup, cluster->host_count - 1, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why);

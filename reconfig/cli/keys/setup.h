@@ -59,8 +59,10 @@ struct setup {
 
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;
-/** The same for one more host, from one word and the cluster's map. The caller sets `join` and `is_open`. */
-enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, const struct map *map,
-                                 char why[WHY_TEXT_BYTES]) MUST_USE;
+/**
+ * The same for one more host, from one word. The caller has listed the other hosts in `cluster`, with their `metrics`
+ * if it knows them, and sets `join` and `is_open`. The new host takes the place of one with its id or its address.
+ */
+enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 #endif

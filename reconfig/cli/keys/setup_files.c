@@ -290,6 +290,46 @@ static bool is_empty_directory(const char *path)
     return is_empty;
 }
 
+static void add_prepared(struct setup *setup, const config_t *conf)
+{
+    struct cluster *cluster = &setup->cluster;
+    struct cluster_host host = {0};
+    const char *id;
+    const char *address;
+    const char *metrics;
+    if (!config_lookup_string(conf, "id", &id) || !host_id_parse(id, &host.id) ||
+        !config_lookup_string(conf, "metrics.listen", &metrics))
+        return;
+    int index = cluster_host_index(cluster, &host.id);
+    if (index < 0 && cluster->host_count < HOST_COUNT_MAX - 1 && config_lookup_string(conf, "listen", &address) &&
+        address_is_valid(address)) {
+        snprintf(host.address, sizeof host.address, "%s", address);
+        index = cluster->host_count++;
+        cluster->hosts[index] = host;
+    }
+    if (index >= 0 && !setup->hosts[index].metrics[0])
+        snprintf(setup->hosts[index].metrics, sizeof setup->hosts[index].metrics, "%s", metrics);
+}
+
+void setup_add_prepared(struct setup *setup, const char *parent)
+{
+    DIR *dir = opendir(parent);
+    if (!dir)
+        return;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's */
+    for (const struct dirent *entry; (entry = readdir(dir));) {
+        char path[PATH_MAX];
+        char why[CONF_WHY_BYTES];
+        config_t conf;
+        snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, entry->d_name);
+        if (entry->d_name[0] == '.' || conf_open(&conf, path, why) != AREG_OK)
+            continue;
+        add_prepared(setup, &conf);
+        config_destroy(&conf);
+    }
+    closedir(dir);
+}
+
 /* The absolute path of a directory that is missing or empty. */
 static enum areg_error find_place(const char *dir, char path[PATH_MAX], char why[WHY_TEXT_BYTES])
 {

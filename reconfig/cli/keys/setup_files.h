@@ -27,5 +27,8 @@
  */
 enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
                             struct allow_record *later_key, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** Before setup_make_later(): add the hosts for which init-host has made a folder in `parent`, unless they are listed.
+ */
+void setup_add_prepared(struct setup *setup, const char *parent);
 
 #endif

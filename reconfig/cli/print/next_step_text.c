@@ -44,6 +44,32 @@ static void print_hosts(FILE *to, const char *before, const struct remedy *remed
     fputs(after, to);
 }
 
+void newcomer_advice_print(FILE *to, const struct cluster_view *view, const struct newcomer_advice *advice)
+{
+    if (advice->kind == NEWCOMER_NEEDS_STATUS) {
+        fputs("The cluster cannot be changed now. For the cause and the next step, run: areg-reconfig status\n", to);
+        print_command_line(to,
+                           advice->later.verb == VERB_RESCUE ? "If it takes a rescue, this one uses the new host: "
+                                                             : "Afterwards, run: ",
+                           view, &advice->later);
+        return;
+    }
+    if (advice->down.host_count > 0) {
+        print_hosts(to, "These members are down:", &advice->down, ". ");
+        print_command_line(to, "If you can start them, do so, and run: ", view, &advice->usual);
+        fputs("If they are lost:\n", to);
+    }
+    for (unsigned i = 0; i < advice->command_count; i++)
+        print_command_line(to, "  ", view, &advice->commands[i]);
+    if (advice->kind == NEWCOMER_NEEDS_MORE && advice->later.verb == VERB_NONE)
+        fputs("Their rebuild needs more new hosts. Repeat init-host for the next one; it prints the rest.\n", to);
+    else if (advice->kind == NEWCOMER_NEEDS_MORE)
+        print_command_line(to, "Repeat init-host until each has a new host, start these, and run: ", view,
+                           &advice->later);
+    if (advice->is_paused)
+        fputs("Changes are paused, so the host gets its data only after: areg-reconfig resume\n", to);
+}
+
 /* The command, after what the admin must do on the hosts. */
 static void print_preparation_and_command(FILE *to, const struct cluster_view *view,
                                           const struct advised_command *command)

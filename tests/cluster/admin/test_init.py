@@ -100,6 +100,7 @@ class Init(unittest.TestCase):
     def test_the_object_pool_and_the_port_of_the_gateway_fit_the_cluster(self) -> None:
         for words, flags in (
             (["--shards", "2", "repl:3", *FIVE], "repl:3 --shards 2"), (["grid:2x2", *FIVE], "rs:4,2 --shards 64"),
+            (["--shards", "2", "ldr:7,7", *(f"db{i}" for i in range(14))], "rs:14,8 --shards 2"),
             (["db1"], "repl:1 --shards 64 --force"),
         ):  # fmt: skip
             self.assertEqual(self.describe("--s3", *words)["after_start"][-1],

@@ -1,0 +1,164 @@
+"""The commands that areg-reconfig init-host prints work as they are, in each state of the cluster."""
+
+import json
+import re
+import shlex
+import shutil
+import signal
+import unittest
+
+import harness
+from harness import must
+
+UNAVAILABLE = 4
+
+
+class InitHost(unittest.TestCase):
+    def begin(self, count):
+        self.site = self.enterContext(harness.Clients("init-host", secure=True))
+        self.setup = self.site.dir / "setup"
+        self.hosts = {}
+        self.addresses = {f"s{i}": f"127.0.0.1:{harness.free_port()}" for i in range(1, count + 1)}
+        flags = ["--transactional", "--shards", "2", "--metrics", "none", "-o", self.setup, f"repl:{count}"]
+        self.site.seeds = str(self.setup / "admin/client.conf")
+        self.paste(self.print("init", *flags, *self.addresses.values()).partition("Use the cluster")[0])
+        self.await_members(*self.addresses)
+        must(self.site.areg("put", "key", "value"))
+
+    def shell(self, line):
+        """With variables that would override the settings of a host."""
+        variables = f"AREG_DATA={self.site.dir}/shared", f"AREG_SECURITY_SECRET={self.setup}/admin/admin.secret"
+        return ["env", *variables, "sh", "-c", f'PATH="$0:$PATH"; exec {line}', harness.BIN_DIR]
+
+    def print(self, *words, code=0):
+        result = harness.run(self.shell(shlex.join(["areg-reconfig", *map(str, words)])), self.site.seeds)
+        self.assertEqual(result.returncode, code, result)
+        return result.stdout.decode()
+
+    def init_host(self, name, address=None, metrics="none", code=0):
+        shutil.rmtree(self.setup / name, ignore_errors=True)
+        self.addresses[name] = address or f"127.0.0.1:{harness.free_port()}"
+        words = f"{name}@{self.addresses[name]}", "-o", self.setup, "--metrics", metrics
+        return self.print("init-host", *words, code=code)
+
+    def start(self, name, line):
+        self.hosts[name] = self.enterContext(harness.start(self.shell(f"{line} -q --sync none")))
+        self.addCleanup(self.hosts[name].kill)
+
+    def paste(self, text):
+        for line in re.findall(r"(?m)^  ((?:env|areg).*)", text):
+            if line.endswith(" &"):
+                self.start(line.split("/")[-2], line[:-2])
+            else:
+                must(harness.run(self.shell(line), self.site.seeds))
+
+    def lose(self, *names):
+        for name in names:
+            self.hosts[name].kill()
+            self.hosts[name].wait()
+
+    def await_members(self, *names):
+        def is_so():
+            status = json.loads(self.site.reconfig("status", "--json").stdout)
+            members = {host["id"] for host in status.get("hosts", [])}
+            return status.get("health") == "healthy" and members == set(names)
+
+        harness.wait_until(is_so, harness.COMMAND_SECONDS_MAX, f"healthy with {names}")
+
+    def tearDown(self):
+        self.assertEqual(must(self.site.areg("get", "key")).stdout, b"value")
+
+    def replace_in_all_ways(self):
+        self.lose("s3")
+        self.paste(self.init_host("s4"))
+        self.await_members("s1", "s2", "s4")
+        self.lose("s4")
+        self.paste(self.init_host("s4"))
+        self.await_members("s1", "s2", "s4")
+        self.lose("s4")
+        self.paste(self.init_host("s5", self.addresses["s4"]))
+        self.await_members("s1", "s2", "s5")
+
+    def test_the_new_host_replaces_a_lost_one_also_with_its_id_or_its_address(self):
+        self.begin(3)
+        self.replace_in_all_ways()
+
+    @harness.slow
+    def test_the_same_with_a_map_and_during_a_pause(self):
+        self.begin(3)
+        self.print("auto-rebuild", "1h")
+        self.replace_in_all_ways()
+        self.print("pause")
+        self.paste(text := self.init_host("s6"))
+        self.paste("  " + text.rpartition("only after: ")[2])
+        self.await_members("s1", "s2", "s5", "s6")
+
+    @harness.slow
+    def test_two_lost_hosts_get_new_folders_with_their_ids(self):
+        self.begin(5)
+        self.lose("s4", "s5")
+        for name in ("s4", "s5"):
+            self.paste(self.init_host(name, self.addresses[name]))
+        self.await_members(*self.addresses)
+
+    @harness.slow
+    def test_a_pending_change_without_a_map_is_completed_first(self):
+        self.begin(3)
+        for number in range(8):
+            must(self.site.areg("put", str(number), stdin=bytes(1 << 20)))
+        line = "areg-reconfig apply recode ec:2+1 --rate 1kB/s"
+        with harness.start(self.shell(line), self.site.seeds) as change:
+            try:
+                harness.wait_until(lambda: b'"moving"' in self.site.reconfig("status", "--json").stdout, 30, "it moves")
+            finally:
+                change.kill()
+        self.print("throttle", "none")
+        self.paste(self.init_host("s4"))
+        self.await_members("s1", "s2", "s3", "s4")
+
+    @harness.slow
+    def test_two_lost_hosts_are_replaced_one_folder_after_the_other(self):
+        self.begin(5)
+        self.lose("s4", "s5")
+        for name in ("s6", "s7"):
+            self.paste(self.init_host(name))
+        self.await_members("s1", "s2", "s3", "s6", "s7")
+
+    def test_a_member_without_its_disk_is_rebuilt_first(self):
+        self.begin(3)
+        self.lose("s3")
+        shutil.rmtree(self.setup / "s3/data")
+        self.start("s3", f"env -u AREG_DATA -u AREG_SECURITY_SECRET aregd -c {self.setup}/s3/aregd.conf --ready-fd 1")
+        harness.next_line(self.hosts["s3"].stdout)
+        self.paste(self.init_host("s4"))
+        self.await_members("s1", "s2", "s3", "s4")
+
+    def test_hosts_of_one_machine_get_different_ports_for_their_metrics(self):
+        self.begin(3)
+        for name in ("s4", "s5", "s6", "s4"):
+            self.init_host(name, metrics="9600")
+        ports = [re.findall(r"metrics.*:(\d+)", path.read_text())[0] for path in self.setup.glob("s[456]/aregd.conf")]
+        self.assertEqual(len(set(ports)), 3)
+
+    @harness.slow
+    def test_a_silent_member_is_replaced(self):
+        self.begin(3)
+        self.hosts["s3"].send_signal(signal.SIGSTOP)
+        self.paste(self.init_host("s4"))
+        self.await_members("s1", "s2", "s4")
+
+    @harness.slow
+    def test_without_a_majority_the_folders_serve_for_a_rescue(self):
+        self.begin(3)
+        self.lose("s2", "s3")
+        for name in ("s4", "s5"):
+            listing, _, rest = self.init_host(name, code=UNAVAILABLE).partition("Next:")
+            self.paste(listing.replace("/etc/areg", str(self.setup / "s1")))
+            self.hosts["s1"].send_signal(signal.SIGHUP)
+            self.paste(rest)
+        self.paste("  " + rest.rpartition("host: ")[2].replace("NEW@ADDRESS", f"s4@tcp://{self.addresses['s4']}"))
+        self.await_members("s1", "s4", "s5")
+
+
+if __name__ == "__main__":
+    harness.main()
