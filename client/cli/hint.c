@@ -1,5 +1,6 @@
 #include "client/cli/hint.h"
 
+#include "core/os/shown_path.h"
 #include "core/text/escape.h"
 
 #include <ctype.h>
@@ -139,7 +140,8 @@ void hint_complete(const struct hint_flags *hint, const char *text, FILE *to)
         for (unsigned i = 0; i < HINT_FLAG_COUNT; i++)
             if (flags >> i & 1 && hint->values[i] && !has_flag(unprinted, HINT_FLAG_NAMES[i])) {
                 fprintf(to, " --%s ", HINT_FLAG_NAMES[i]);
-                escape_print_shell_word(to, hint->values[i]);
+                escape_print_shell_word(to, i == HINT_SECRET || i == HINT_USERS ? shown_path(hint->values[i])
+                                                                                : hint->values[i]);
             }
     }
     fputs(unprinted, to);

@@ -2,6 +2,7 @@
 
 #include "client/cli/cluster_choice.h"
 #include "core/check.h"
+#include "core/cli/environment.h"
 #include "core/cli/standard_fds.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
@@ -285,6 +286,9 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
         if (!take_words(call, &line, code))
             return false;
         warn_of_long_dashes(call, flags, line.word_count);
+        /* A service puts these warnings into its log. */
+        for (size_t position = 0; !prefix && environment_next_warning(&position, why);)
+            call_warn(call, "warning: %s", why);
         if (call->hint)
             note_hint(call, flags);
         return true;

@@ -11,6 +11,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/os/shown_path.h"
 #include "net/crypto/cipher.h"
 
 #include <pthread.h>
@@ -158,7 +159,7 @@ static enum areg_error open_keyring(struct keyring **keyring, const struct where
         return why_fail(why, AREG_EACCES,
                         "this client has a key (%.200s), but no seed has one, so no host can be trusted: "
                         "write seeds as tcp://HOST:PORT/KEY, with the host's public key",
-                        path);
+                        shown_path(path));
     struct key_pair own;
     enum areg_error error = cipher_load(why);
     if (!error)

@@ -6,6 +6,7 @@
 #include "client/s3/protocol/lifecycle.h"
 #include "client/s3/server.h"
 #include "client/s3/stored.h"
+#include "core/cli/environment.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
@@ -195,6 +196,15 @@ static enum areg_error refuse_address(char why[WHY_TEXT_BYTES])
     return AREG_EINVAL;
 }
 
+static void warn_if_hidden(const struct service *service, const char *address, const char *bound)
+{
+    char cause[NET_WHY_BYTES];
+    if (listener_is_hidden(address, bound, cause))
+        log_write(&service->gateway.log, LOG_WARN,
+                  "%s, so other machines cannot reach port %s. Correct that entry, or give an IP address", cause,
+                  strrchr(bound, ':') + 1);
+}
+
 static enum areg_error open_listeners(struct service *service, int *fd)
 {
     const struct http_handler metrics = {s3_metrics_answer, &service->gateway};
@@ -205,6 +215,7 @@ static enum areg_error open_listeners(struct service *service, int *fd)
         return AREG_EINVAL;
     if (listener_open(fd, address, bound, why))
         return refuse_address(why);
+    warn_if_hidden(service, address, bound);
     if (!text_begins(bound, "tcp://127.") && !text_begins(bound, "tcp://[::1]") && !service->tls.certificate &&
         !service->allows_plain)
         return why_fail(why, AREG_EINVAL, "other machines can reach %s; give --tls-cert and --tls-key, or --plain-http",
@@ -215,7 +226,11 @@ static enum areg_error open_listeners(struct service *service, int *fd)
         return AREG_OK;
     if (expand_address(service->metrics_listen, address, why))
         return AREG_EINVAL;
-    return http_server_open(&service->metrics_server, address, metrics, why) ? refuse_address(why) : AREG_OK;
+    if (http_server_open(&service->metrics_server, address, metrics, why))
+        return refuse_address(why);
+    snprintf(bound, sizeof bound, "tcp://%s", http_server_address(service->metrics_server));
+    warn_if_hidden(service, address, bound);
+    return AREG_OK;
 }
 
 /* A cluster that is down may come back, so the gateway starts without it. */
@@ -308,6 +323,8 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
                                          : call->flags.quiet ? LOG_WARN
                                                              : LOG_INFO,
                                 .format = text_is(service->log_format, "json") ? LOG_JSON : LOG_TEXT};
+    for (size_t position = 0; environment_next_warning(&position, service->why);)
+        log_write(&gateway->log, LOG_WARN, "%s", service->why);
     if (!service->tls.certificate != !service->tls.key)
         *code = call_fail_usage(call, "give both --tls-cert and --tls-key");
     else if (service->tls.certificate && service->allows_plain)

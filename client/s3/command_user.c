@@ -5,18 +5,20 @@
 #include "client/s3/users.h"
 #include "core/cli/table.h"
 #include "core/os/clock.h"
+#include "core/os/shown_path.h"
 #include "core/text/append.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #define USERS_FLAG(path)                                                                                               \
     {                                                                                                                  \
-        "users", 0, FLAG_TEXT, path, "FILE", "the file of users (default: " USERS_PATH ")", 0, 0                       \
+        "users", 0, FLAG_TEXT, path, "FILE", "the file of users (default: $AREG_S3_USERS, else " USERS_PATH ")", 0, 0  \
     }
 #define EDIT __attribute__((cleanup(edit_fini))) struct edit
 
@@ -28,6 +30,13 @@ struct edit {
     struct users users;
     char why[WHY_TEXT_BYTES];
 };
+
+/* The file that a gateway with the same variables reads. */
+static const char *default_path(void)
+{
+    const char *path = secure_getenv("AREG_S3_USERS");
+    return path && path[0] ? path : USERS_PATH;
+}
 
 static void edit_fini(struct edit *edit)
 {
@@ -59,7 +68,7 @@ static enum exit_code edit_begin(const struct call *call, struct edit *edit)
             return call_fail(call, EXIT_CODE_ERROR, "another command is changing %s; try again", edit->path);
         poll(NULL, 0, 10);
     }
-    const bool is_new = access(edit->path, F_OK) != 0 && errno == ENOENT;
+    const bool is_new = access(edit->path, F_OK) != 0 && errno == ENOENT && shown_path(edit->path) == edit->path;
     return is_new ? EXIT_CODE_OK : edit_read(call, edit);
 }
 
@@ -90,7 +99,7 @@ static const char *set_patterns(struct users *users, const char *name, const str
 
 static enum exit_code run_add(struct call *call)
 {
-    EDIT edit = {.path = USERS_PATH};
+    EDIT edit = {.path = default_path()};
     struct flag_texts read = {0};
     struct flag_texts append = {0};
     struct flag_texts write = {0};
@@ -139,13 +148,13 @@ static enum exit_code run_add(struct call *call)
 
 static enum exit_code run_del(struct call *call)
 {
-    EDIT edit = {.path = USERS_PATH};
+    EDIT edit = {.path = default_path()};
     enum exit_code code;
     if (!call_parse(call, (struct flag[]){USERS_FLAG(&edit.path), {0}}, &code) || (code = edit_begin(call, &edit)))
         return code;
     struct user *user = users_find(&edit.users, call->words[0]);
     if (!user)
-        return call_fail(call, EXIT_CODE_NOT_FOUND, "%s has no user %s", edit.path, call->words[0]);
+        return call_fail(call, EXIT_CODE_NOT_FOUND, "%s has no user %s", shown_path(edit.path), call->words[0]);
     memmove(user, user + 1, (--edit.users.count - (size_t)(user - edit.users.at)) * sizeof *user);
     code = edit_commit(call, &edit);
     if (!code && call->flags.json) {
@@ -201,7 +210,7 @@ static void print_table(const struct users *users)
 
 static enum exit_code run_list(struct call *call)
 {
-    EDIT edit = {.path = USERS_PATH};
+    EDIT edit = {.path = default_path()};
     enum exit_code code;
     if (!call_parse(call, (struct flag[]){USERS_FLAG(&edit.path), {0}}, &code))
         return code;

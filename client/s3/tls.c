@@ -1,6 +1,7 @@
 #include "client/s3/tls.h"
 
 #include "core/cli/file.h"
+#include "core/os/shown_path.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -44,7 +45,7 @@ static bool read_pem(const char *path, gnutls_datum_t *pem, char why[WHY_TEXT_BY
     pem->data = (unsigned char *)file_read(path, PEM_BYTES_MAX, &bytes);
     pem->size = (unsigned)bytes;
     if (!pem->data)
-        why_fail_io(why, "cannot read", path);
+        why_fail_io(why, "cannot read", shown_path(path));
     return pem->data != NULL;
 }
 

@@ -1,4 +1,5 @@
 #include "core/cli/conf.h"
+#include "core/os/shown_path.h"
 
 #include "core/cli/file.h"
 #include "core/cli/syntax.h"
@@ -50,7 +51,7 @@ static bool rewrite_file(struct syntax *syntax, const char *path)
     char *text = file_read(path, CONF_BYTES_MAX, &bytes);
     if (!text) {
         reading->error = errno == ENOMEM ? AREG_ENOMEM : errno == EMFILE || errno == ENFILE ? AREG_EIO : AREG_ENOTFOUND;
-        snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", path, strerror(errno));
+        snprintf(reading->why, CONF_WHY_BYTES, "%s: %s", shown_path(path), strerror(errno));
     } else if (!syntax_rewrite(syntax, text, bytes) && syntax->problem) {
         reading->error = why_fail(reading->why, AREG_EINVAL, "%s:%u: %s", path, syntax->line, syntax->problem);
     }

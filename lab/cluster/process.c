@@ -1,6 +1,7 @@
 #include "lab/cluster/process.h"
 
 #include "core/check.h"
+#include "core/cli/environment.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -198,15 +199,14 @@ enum areg_error process_ask_to_end(struct process process)
 }
 
 /* For free(); the strings are borrowed. NULL if out of memory. */
-static char **environment_without_keys(void)
+static char **shareable_variables(void)
 {
-    static const char prefix[] = "AREG_SECURITY_";
     size_t count = 0;
     while (environ[count])
         count++;
     char **kept = calloc(count + 1, sizeof *kept);
     for (size_t from = 0, to = 0; kept && from < count; from++)
-        if (strncmp(environ[from], prefix, strlen(prefix)) != 0)
+        if (environment_is_shareable(environ[from]))
             kept[to++] = environ[from];
     return kept;
 }
@@ -253,7 +253,7 @@ static enum areg_error spawn(char *const argv[], enum process_bond bond, struct 
                              struct process *process)
 {
     const pid_t parent = getpid();
-    char **variables = environment_without_keys();
+    char **variables = shareable_variables();
     const pid_t pid = variables && pair[0] >= 0 && streams.error_fd >= 0 ? fork() : -1;
     if (pid == 0)
         become(argv, variables, bond, parent, streams);

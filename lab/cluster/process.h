@@ -51,7 +51,7 @@ enum process_bond {
 
 /**
  * Start a process in a session of its own: stdin is empty, stdout and stderr are appended to `log_path`. It
- * inherits the environment without AREG_SECURITY_*, which names the caller's own keys.
+ * inherits the environment without the caller's own keys, files and addresses (core/cli/environment.h).
  *
  * @argv      argv[0] is the path of the program.
  * @ready_fd  Becomes the reading end of a pipe whose writing end is PROCESS_READY_FD in the new process; the caller

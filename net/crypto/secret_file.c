@@ -1,6 +1,7 @@
 #include "net/crypto/secret_file.h"
 
 #include "core/os/replacement.h"
+#include "core/os/shown_path.h"
 #include "core/text/saved.h"
 
 #include <endian.h>
@@ -23,7 +24,7 @@
 enum areg_error secret_file_fail(enum areg_error error, char why[SECRET_FILE_WHY_BYTES], const char *path,
                                  const char *format, ...)
 {
-    const int path_bytes = snprintf(why, SECRET_FILE_WHY_BYTES, "%.200s: ", path);
+    const int path_bytes = snprintf(why, SECRET_FILE_WHY_BYTES, "%.200s: ", shown_path(path));
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(why + path_bytes, SECRET_FILE_WHY_BYTES - (size_t)path_bytes, format, arguments);

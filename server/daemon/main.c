@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/command_line.h"
+#include "core/cli/environment.h"
 #include "core/cli/standard_fds.h"
 #include "core/exit_code.h"
 #include "core/os/cgroup.h"
@@ -90,6 +91,13 @@ __attribute__((format(printf, 1, 2))) static void complain(const char *format, .
     fputs("aregd: ", stderr);
     escape_print_message(stderr, message);
     fputc('\n', stderr);
+}
+
+static void complain_of_variables(void)
+{
+    char warning[WHY_TEXT_BYTES];
+    for (size_t position = 0; environment_next_warning(&position, warning);)
+        complain("warning: %s", warning);
 }
 
 /* ---------------------------------------------------------------- command line */
@@ -513,6 +521,13 @@ static enum exit_code open_exporter(struct host_program *program)
         return error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
     }
     log_write(&program->log, LOG_INFO, "metrics on http://%s/metrics", exporter_address(program->exporter));
+    char bound[ADDRESS_BYTES_MAX + 1];
+    snprintf(bound, sizeof bound, "tcp://%s", exporter_address(program->exporter));
+    if (listener_is_hidden(address, bound, why))
+        log_write(
+            &program->log, LOG_WARN,
+            "%s, so other machines cannot read the metrics. Correct that entry, or give metrics.listen an IP address",
+            why);
     return EXIT_CODE_OK;
 }
 
@@ -528,6 +543,9 @@ static enum exit_code serve(struct host_program *program)
         log_write(&program->log, LOG_ERROR, "cannot start the thread that writes the log: out of memory or threads");
         return EXIT_CODE_ERROR;
     }
+    char warning[WHY_TEXT_BYTES];
+    for (size_t position = 0; environment_next_warning(&position, warning);)
+        log_write(&program->log, LOG_WARN, "%s", warning);
     notify_open(&program->notifier, &program->log);
     enum exit_code code = program->settings.metrics ? open_exporter(program) : EXIT_CODE_OK;
     if (code == EXIT_CODE_OK)
@@ -617,7 +635,10 @@ static enum exit_code run_command_line(int argc, char **argv)
         return accept_data(program.options.accepted);
     relaunch_prepare(argv, program.options.ready_fd == NO_FD ? -1 : (int)program.options.ready_fd);
     store_on_damage(relaunch_damaged);
-    if (settings_load(&program.settings, &program.options.sources, why) != AREG_OK) {
+    const bool is_loaded = settings_load(&program.settings, &program.options.sources, why) == AREG_OK;
+    if (!is_loaded || program.options.wants_check)
+        complain_of_variables();
+    if (!is_loaded) {
         complain("%s", why);
         return EXIT_CODE_USAGE;
     }

@@ -5,6 +5,7 @@
 #include "core/config.h"
 #include "core/minmax.h"
 #include "core/os/cgroup.h"
+#include "core/os/shown_path.h"
 #include "core/text/units.h"
 
 #include <ctype.h>
@@ -476,14 +477,28 @@ static enum areg_error validate_security(const struct settings *settings, char w
         return contradict(settings, SETTING_SECURITY_ALLOW, why, NEEDS_SECRET);
     if (seeds_have_key(settings->join))
         return contradict(settings, SETTING_JOIN, why, "with the key of a seed " NEEDS_SECRET);
-    const char *key_text = getenv("AREG_SECURITY_SECRET_TEXT");
-    if (key_text && key_text[0]) {
-        snprintf(why, CONF_WHY_BYTES,
-                 "only the entry point of the container image reads AREG_SECURITY_SECRET_TEXT, so this host would be "
-                 "open to everybody: run areg-entrypoint aregd, or give --secret FILE");
-        return AREG_EINVAL;
-    }
     return AREG_OK;
+}
+
+/* Whoever sets such a variable wants a closed cluster. The entry point of the image leaves an empty one as it is. */
+static enum areg_error validate_text_variable(const struct settings *settings, enum setting_id id,
+                                              char why[CONF_WHY_BYTES])
+{
+    char name[NAME_BYTES];
+    char text_name[NAME_BYTES + sizeof "_TEXT"];
+    snprintf(text_name, sizeof text_name, "%s_TEXT", environment_name(id, name));
+    const char *text = getenv(text_name);
+    if (!text || settings->texts[id].text)
+        return AREG_OK;
+    if (!text[0])
+        return why_fail(why, AREG_EINVAL,
+                        "%s is empty, so this host would be open to everybody: set it to the content of the file, or "
+                        "unset it for an open cluster",
+                        text_name);
+    return why_fail(why, AREG_EINVAL,
+                    "only the entry point of the container image reads %s, so this host would be open to everybody: "
+                    "run areg-entrypoint aregd, or give --%s FILE",
+                    text_name, SETTINGS[id].flag);
 }
 
 static enum areg_error load(struct settings *settings, const struct settings_sources *sources, char why[CONF_WHY_BYTES])
@@ -496,6 +511,10 @@ static enum areg_error load(struct settings *settings, const struct settings_sou
     }
     if (error == AREG_OK)
         error = validate_required(settings, why);
+    if (error == AREG_OK)
+        error = validate_text_variable(settings, SETTING_SECURITY_SECRET, why);
+    if (error == AREG_OK && !seeds_have_key(settings->join)) /* Such seeds send the allow-list. */
+        error = validate_text_variable(settings, SETTING_SECURITY_ALLOW, why);
     return error ? error : validate_security(settings, why);
 }
 
@@ -527,6 +546,8 @@ void settings_print(const struct settings *settings, FILE *to)
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const struct setting_text *setting = &settings->texts[i];
         const char *text = setting->text ? setting->text : "-";
+        if (SETTINGS[i].unit == SETTING_AS_PATH && i != SETTING_DATA)
+            text = shown_path(text);
         if (setting->text || (SETTINGS[i].unit != SETTING_AS_REFUSED && i != SETTING_SECURITY_CURVE))
             fprintf(to, "%-18s %-28s %s\n", SETTINGS[i].name, text, setting->origin ? setting->origin : "default");
     }

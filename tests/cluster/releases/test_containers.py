@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import select
+import shutil
 import signal
 import socket
 import struct
@@ -249,9 +250,61 @@ class Names(Container):
         (self.dir / "etc/hosts").write_text("192.0.2.1 s1.areg.test\n")
         self.await_log("which does not belong to this machine")
         (self.dir / "etc/hosts").write_text("127.0.0.1 s1.areg.test\n")
-        self.assertEqual(self.await_log(f"ready on {self.address}").count("does not resolve"), 1)
+        self.assertEqual(self.await_log(f"ready on tcp://0.0.0.0:{self.port}").count("does not resolve"), 1)
         self.call("areg", "put", "k", "v", *admin)
         self.stop(host)
+
+    def reached(self, entries: str, *flags: Word) -> set[str]:
+        """The addresses at which a host accepts connections, if its name has these entries."""
+        numbers = ("127.0.1.1", "10.9.0.1", "10.9.0.2", "fd09::1")
+        for number in numbers[1:]:
+            if harness.run(["ip", "address", "replace", number, "dev", "lo"]).returncode != 0:
+                self.skipTest("this kernel has no IPv6")
+        lines = [f"{number} s1.areg.test\n" for number in entries.split()]
+        (self.dir / "etc/hosts").write_text("".join(lines) + "127.0.1.2 s2.areg.test\n")
+        (self.dir / "etc/host.conf").write_text("multi on\n")
+        shutil.rmtree(self.dir / "data", ignore_errors=True)
+        host = self.begin(*flags)
+        self.await_log("ready on")
+        found = set()
+        for number in numbers:
+            with contextlib.suppress(ConnectionRefusedError), socket.create_connection((number, self.port), PATIENCE_S):
+                found.add(number)
+        if "fd09::1" in found:
+            seed = f"tcp://[fd09::1]:{self.port}/{harness.public_key(self.dir, 's1')}"
+            self.call("areg", "put", "k", "v", "--seeds", seed, "--secret", "admin.secret")
+        self.stop(host)
+        return found
+
+    def test_a_closed_host_is_reached_if_its_name_leads_to_loopback_or_to_both_kinds_of_address(self) -> None:
+        self.write_keys()
+        keys = harness.key_flags(self.dir, "s1")
+        for flags in (), ("--listen", self.named):
+            self.assertEqual(self.reached("127.0.1.1", *keys, *flags), {"127.0.1.1", "10.9.0.1", "10.9.0.2", "fd09::1"})
+        self.assertEqual(self.reached("10.9.0.1 fd09::1 10.9.0.1 fd09::7", *keys), {"10.9.0.1", "fd09::1"})
+        self.assertNotIn(" warn ", self.log_path.read_text())
+        self.assertEqual(self.reached("127.0.1.1", *keys, "--listen", f"tcp://127.0.1.1:{self.port}"), {"127.0.1.1"})
+
+    def test_a_host_that_admits_everybody_keeps_one_address_and_names_the_cause(self) -> None:
+        harness.write_keys(self.dir, ["s1"], is_closed=False)
+        for flags in (), harness.key_flags(self.dir, "s1"):
+            self.assertEqual(self.reached("127.0.1.1", *flags, "--metrics", "s1.areg.test:0"), {"127.0.1.1"})
+            for loss in "reach this host", "read the metrics":
+                self.assertRegex(self.log_path.read_text(), f" warn .*127.0.1.1 .*/etc/hosts.*cannot {loss}")
+            self.assertEqual(self.reached("10.9.0.1 fd09::1", *flags), {"10.9.0.1"})
+            self.assertRegex(self.log_path.read_text(), " warn .*fd09::1.*set listen")
+
+    def test_hosts_on_several_loopback_addresses_can_share_a_port(self) -> None:
+        self.write_keys()
+        hosts = {"s1": self.named, "s2": self.named.replace("s1", "s2")}
+        harness.write_genesis(self.dir / "genesis.conf", hosts, code="repl:2")
+        self.assertEqual(self.reached("127.0.1.1", *harness.key_flags(self.dir, "s1")), {"127.0.1.1"})
+
+    def test_a_gateway_warns_if_its_name_leads_to_loopback(self) -> None:
+        (self.dir / "etc/hosts").write_text("127.0.1.1 s1.areg.test\n")
+        self.call("areg-s3", "user", "add", "ann", "--users", "users")
+        flags = "--seeds", self.address, "--users", "users", "--listen", "s1.areg.test:0", "--metrics", "wrong"
+        self.assertIn("/etc/hosts", self.call("areg-s3", "serve", *flags, code=2))
 
     def test_a_signal_ends_the_wait_also_while_the_name_server_is_silent(self) -> None:
         host = self.begin("--listen", self.named)

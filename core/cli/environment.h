@@ -1,0 +1,22 @@
+/* The variables AREG_* of all programs. Programs share an environment, so each accepts those of the others. */
+#ifndef CORE_CLI_ENVIRONMENT_H
+#define CORE_CLI_ENVIRONMENT_H
+
+#include "core/text/why.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/**
+ * The warning for the next variable that has no effect, such as a mistyped one. It never shows a value. Begin with
+ * `*position` at 0. False: there is no further one.
+ */
+bool environment_next_warning(size_t *position, char warning[WHY_TEXT_BYTES]);
+
+/**
+ * Whether "NAME=VALUE" may pass to the processes of another cluster. A limit or a log level may. Keys, files and
+ * addresses belong to one process, and unknown variables would only repeat their warnings.
+ */
+bool environment_is_shareable(const char *entry);
+
+#endif
