@@ -1349,6 +1349,14 @@ AREG_API void areg_call_free(struct areg_call *call);
  * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
  */
 
+/** The data of one pool in an export, with what is unchanged since the earlier one. Keys with a TTL do not count. */
+struct areg_export_pool {
+    char name[40];        /* "": all pools of the cluster file, if the export has no set-up */
+    uint64_t key_count;   /* registers, logs, queues and objects */
+    uint64_t value_bytes; /* of registers and objects; UINT64_MAX: unknown */
+    uint64_t lost_count;  /* further keys, which the export could not read */
+};
+
 /** What an export or an import has done so far. Each part and each large record of a log counts as a register. */
 struct areg_backup_report {
     size_t struct_bytes;
@@ -1373,11 +1381,19 @@ struct areg_backup_report {
     char pool[40];                      /* the name of its only pool; "": it is an export of all pools */
     char named_pools[2176];             /* import: the file's pools that are reached by name, separated by spaces */
     /* Since 0.3.0. */
-    uint64_t flags;               /* AREG_EXPORT_CONSISTENT, AREG_EXPORT_HAS_SETUP: what the file is */
+    uint64_t flags;               /* AREG_EXPORT_CONSISTENT, _HAS_SETUP, _HALF_RESTORED: what the file is */
     uint64_t missing_shard_count; /* shards that the file lacks, because they had no quorum */
     uint64_t staged_count;        /* consistent export: registers that it has read, before it writes the file */
     uint64_t instant_count;       /* the same: pools that are as of one instant. Those of the cluster file are one */
     uint64_t pause_ms;            /* the same: the longest time for which it has delayed writers */
+    /* Since 0.4.0. */
+    uint64_t missing_instant_count; /* pools that should be as of one instant, but are not */
+    char cluster[72];               /* the name of the exported cluster; "": an earlier release has written the file */
+    uint64_t cluster_id;            /* a digest of its cluster file */
+    uint64_t incarnations[8];       /* of some hosts, then zeroes; a new cluster from the same file has others */
+    uint64_t restored_id;           /* of the export from which that cluster was last restored; 0: none */
+    size_t pool_count;              /* only from areg_import_check() */
+    struct areg_export_pool pools[64];
 };
 
 /** Problems do not stop a call. Later releases may add kinds. */
@@ -1388,8 +1404,9 @@ enum areg_problem_kind {
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of another kind of pool is now in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
     AREG_PROBLEM_POOL = 6,       /* export: a pool is forbidden; import: a pool is missing, or needs a compaction */
-    AREG_PROBLEM_DOUBT = 7,      /* export: a log has no head, or cannot be checked; the set-up may be outdated */
+    AREG_PROBLEM_DOUBT = 7,      /* a log has no head, or cannot be checked; the file or its set-up may lack data */
     AREG_PROBLEM_SHARD = 8,      /* the file lacks the keys of a shard, or of several */
+    AREG_PROBLEM_NO_INSTANT = 9, /* the keys of a pool, or of several, are not as of one instant */
 };
 
 struct areg_problem {
@@ -1398,6 +1415,7 @@ struct areg_problem {
     size_t key_bytes;
     uint64_t offset;
     const char *detail; /* one readable line, without `key` */
+    const char *pool;   /* since 0.4.0: the pool that it concerns; "": none, or several */
 };
 
 /** Called about ten times a second. Return false to end the call with AREG_ECANCELED. `report` is lent. */
@@ -1405,9 +1423,10 @@ typedef bool areg_progress_fn(const struct areg_backup_report *report, void *arg
 /** `problem` is lent until the callback returns. */
 typedef void areg_problem_fn(const struct areg_problem *problem, void *arg);
 
-#define AREG_EXPORT_CONSISTENT 1u /* each transactional pool is as of one instant; writers may wait for 0.5 s */
-#define AREG_EXPORT_PARTIAL 2u    /* go on past shards without a quorum */
-#define AREG_EXPORT_HAS_SETUP 4u  /* only in a report: the file has the pools and the allow-list */
+#define AREG_EXPORT_CONSISTENT 1u    /* each transactional pool is as of one instant; writers may wait for 0.5 s */
+#define AREG_EXPORT_PARTIAL 2u       /* go on past shards without a quorum, and pools without an instant */
+#define AREG_EXPORT_HAS_SETUP 4u     /* only in a report: the file has the pools and the allow-list */
+#define AREG_EXPORT_HALF_RESTORED 8u /* only in a report: the cluster had an unfinished restore or import */
 
 /** Options of an export; NULL or zeroed for the defaults. All pointers are borrowed, and may be NULL. */
 struct areg_export_options {
@@ -1431,10 +1450,10 @@ struct areg_export_options {
  *          call continues. A pipe or a device is written to directly. NULL: options->fd.
  * @report  Set in any case; or NULL.
  *
- * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, missing shards, and the holes of
- *          broken logs, queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such
- *          pool. AREG_EBUSY: another export is writing `path`. AREG_ESTALE: a consistent export has found no instant,
- *          because keys kept changing. The errors of areg_list().
+ * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, missing shards or instants, and the
+ *          holes of broken logs, queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is
+ *          no such pool. AREG_EBUSY: another export is writing `path`. AREG_ESTALE: a consistent export has found no
+ *          instant, because keys kept changing. The errors of areg_list().
  */
 AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
                                      const struct areg_export_options *options,
@@ -1443,6 +1462,7 @@ AREG_API enum areg_error areg_export(struct areg_client *client, const char *pat
 #define AREG_IMPORT_KEEP_EXISTING 1u /* write only registers that have no value, or a lost one */
 #define AREG_IMPORT_FORCE 2u         /* ignore earlier imports: allow any order, and begin at the file's beginning */
 #define AREG_IMPORT_SKIP_POOLS 4u    /* leave out pools that the cluster lacks: a later export may have deleted them */
+#define AREG_IMPORT_MORE_FILES 8u    /* another file of the chain follows, so the import stays open */
 
 /** A register, log or object in an export. All pointers are lent until the callback returns. */
 struct areg_export_entry {
@@ -1452,6 +1472,7 @@ struct areg_export_entry {
     const char *state;    /* "value", "deleted", "unchanged" (see the earlier export) or "lost" */
     uint64_t value_bytes; /* as stored; of an object, its size; of a log, that of its head */
     uint64_t ttl_ms;      /* 0: none */
+    struct areg_tag tag;  /* since 0.4.0: in the exported cluster */
 };
 
 typedef void areg_export_entry_fn(const struct areg_export_entry *entry, void *arg);

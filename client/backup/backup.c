@@ -2,6 +2,7 @@
 
 #include "client/backup/snapshot.h"
 #include "client/call/object/stored.h"
+#include "client/engine/locate.h"
 #include "client/engine/salvage.h"
 #include "core/check.h"
 #include "core/journal_key.h"
@@ -79,6 +80,12 @@ static void name_pool_in_commands(char *text, size_t room_bytes, const char *poo
     }
 }
 
+static const char *pool_of_key(const struct backup *backup, struct slice key)
+{
+    const int64_t shard = backup->cluster && !backup->pool.name[0] ? backup_shard_of_key(backup, key) : -1;
+    return shard < 0 ? backup->pool.name : cluster_pool_of_shard(backup->cluster, (uint32_t)shard)->name;
+}
+
 void backup_problem(struct backup *backup, struct areg_problem problem, const char *format, ...)
 {
     backup->report.unreadable_count += problem.kind == AREG_PROBLEM_UNREADABLE;
@@ -95,6 +102,8 @@ void backup_problem(struct backup *backup, struct areg_problem problem, const ch
     if (pool[0])
         name_pool_in_commands(detail, sizeof detail, pool);
     problem.detail = detail;
+    if (!problem.pool)
+        problem.pool = problem.key ? pool_of_key(backup, slice_borrow(problem.key, problem.key_bytes)) : "";
     if (backup->problem)
         backup->problem(&problem, backup->arg);
 }
@@ -158,13 +167,14 @@ static bool give_up_shard(struct backup *backup, uint32_t shard)
     if (!shard_table_take(&backup->missing, shard))
         return backup_fail_memory(backup);
     backup->report.missing_shard_count++;
-    const struct areg_problem problem = {.kind = AREG_PROBLEM_SHARD};
     const struct pool *first = shard_is_genesis(shard) ? cluster_pool_of_shard(backup->cluster, shard) : NULL;
+    const char *pool = shard == MAP_SHARD ? MAP_POOL_NAME : first ? first->name : backup->pool.name;
+    const struct areg_problem problem = {.kind = AREG_PROBLEM_SHARD, .pool = pool};
     if (shard == MAP_SHARD)
         backup_problem(backup, problem, "the map has no quorum, so the pools are those in a host's copy of it");
     else
         backup_problem(backup, problem, "shard %u of the pool %s has no quorum; the export lacks its keys", shard,
-                       first ? first->name : backup->pool.name);
+                       pool);
     return true;
 }
 
@@ -240,6 +250,15 @@ const struct pool *backup_pools(const struct backup *backup, unsigned *count)
 {
     *count = backup->pool.shard_count > 0 ? 1 : backup->cluster->pool_count;
     return backup->pool.shard_count > 0 ? &backup->pool : backup->cluster->pools;
+}
+
+bool backup_known_config(struct backup *backup, uint32_t shard, struct config *config)
+{
+    const struct config *known = sequence_known_config(port_lock(backup->port), shard);
+    if (known)
+        *config = *known;
+    port_unlock(backup->port);
+    return known != NULL;
 }
 
 struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool)

@@ -94,6 +94,8 @@ const char *backup_new_pool(const struct backup *backup);
 struct slice backup_key_prefix(const struct pool *pool, struct slice prefix, struct key_copy *room);
 /** After backup_cluster(): the call's pool, or else all those of the cluster file. */
 const struct pool *backup_pools(const struct backup *backup, unsigned *count);
+/** Copy the latest configuration of a shard that the engine knows. False: it knows none, which is no failure. */
+bool backup_known_config(struct backup *backup, uint32_t shard, struct config *config);
 struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool);
 /** client_known_rescue_ns() for backup_pools(). */
 uint64_t backup_known_rescue_ns(struct backup *backup);

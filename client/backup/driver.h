@@ -30,12 +30,19 @@ struct sink {
     struct source *former;  /* the file that will be replaced; or NULL */
 };
 
+struct spool_part {
+    uint64_t offset;
+    uint64_t bytes;
+};
+
 /** A temporary file for the values of a consistent export. */
 struct spool {
-    /** Empty it. Called before the first use, too. */
-    bool (*reset)(struct spool *spool);
+    /** Keep only its first bytes. Called with 0 before the first use. */
+    bool (*truncate)(struct spool *spool, uint64_t bytes);
     bool (*append)(struct spool *spool, struct slice bytes);
     bool (*read)(struct spool *spool, uint64_t offset, uint8_t *to, size_t bytes);
+    /** Move a part towards the beginning. The two places may overlap. */
+    bool (*move)(struct spool *spool, struct spool_part part, uint64_t to_offset);
 };
 
 struct backup_driver {

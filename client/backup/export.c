@@ -6,8 +6,10 @@
  */
 #include "client/backup/export.h"
 
+#include "client/backup/contents.h"
 #include "client/backup/instant.h"
 #include "client/backup/journal.h"
+#include "client/backup/origin.h"
 #include "client/backup/procedures.h"
 #include "client/backup/setup.h"
 #include "client/map/job.h"
@@ -29,10 +31,13 @@ static struct earlier take_record(struct exporter *exporter)
     const struct export_record *record = &exporter->earlier.record;
     struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
     earlier.has_ttl = record->ttl_ms > 0;
-    if (record->kind == EXPORT_PUT)
+    if (record->kind == EXPORT_PUT) {
         earlier.base = (struct export_base){true, checksum_crc32(0, record->value)};
-    else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
+        earlier.size = (struct export_size){true, contents_data_bytes(record->value, record->flags)};
+    } else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST) {
         earlier.base = record->base;
+        earlier.size = record->size;
+    }
     reader_advance(&exporter->earlier);
     return earlier;
 }
@@ -102,6 +107,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
         record.tag = TAG_ZERO;
     } else if (export_is_unchanged(earlier, access->tag)) {
         record.kind = EXPORT_SAME;
+        record.size = earlier->size;
     } else if (!access->error) {
         record.kind = EXPORT_PUT;
         record.value.bytes = access->value_bytes;
@@ -252,7 +258,8 @@ static bool write_register(struct exporter *exporter, struct read *read)
                                        .key = key,
                                        .tag = read->earlier.tag,
                                        .flags = read->earlier.flags & EXPORT_DECIDED,
-                                       .base = read->earlier.base};
+                                       .base = read->earlier.base,
+                                       .size = read->earlier.size};
     return export_record(exporter, same);
 }
 
@@ -456,6 +463,35 @@ static bool find_floor(struct exporter *exporter)
     return !backup->error;
 }
 
+static bool drop_snapshot(struct exporter *exporter)
+{
+    struct snapshot *snapshot = &exporter->snapshot;
+    const bool has_values = snapshot->spool_bytes > 0;
+    exporter->backup->snapshot = NULL;
+    snapshot_clear(snapshot);
+    return !has_values || snapshot->spool->truncate(snapshot->spool, 0);
+}
+
+/* Busy keys, hosts that give no hints, and a full temporary file are no obstacles to a usual export. */
+static bool give_up_instant(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    const enum areg_error error = backup->error;
+    if (!backup->is_partial ||
+        (error != AREG_ESTALE && error != AREG_EUNAVAIL && error != AREG_EVERSION && error != AREG_EIO))
+        return false;
+    unsigned count;
+    const struct pool *pools = backup_pools(backup, &count);
+    const char *name = count == 1 ? pools->name : "";
+    backup->error = AREG_OK;
+    backup->report.missing_instant_count++;
+    backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_NO_INSTANT, .pool = name},
+                   "the export may hold half of a transaction of the %s%s: %s",
+                   name[0] ? "pool " : "cluster file's pools", name, backup->report.detail);
+    backup->report.detail[0] = 0;
+    return drop_snapshot(exporter);
+}
+
 /* Each object is whole already, and an object pool has no transactions. */
 static bool take_instant(struct exporter *exporter)
 {
@@ -468,14 +504,14 @@ static bool take_instant(struct exporter *exporter)
     const bool is_taken =
         reader_enter(&exporter->earlier_ahead, backup_new_pool(backup)) && instant_take(&exporter->snapshot, &request);
     exporter->reads.salvage = &exporter->salvage;
-    return is_taken;
+    return is_taken || give_up_instant(exporter);
 }
 
 static bool begin_pool(struct exporter *exporter, unsigned index)
 {
     struct backup *backup = exporter->backup;
-    backup->snapshot = NULL;
-    snapshot_clear(&exporter->snapshot);
+    if (!drop_snapshot(exporter))
+        return false;
     backup->pool = exporter->pools[index];
     exporter->key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
     exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
@@ -539,11 +575,12 @@ static bool write_header(struct exporter *exporter)
                    .full_id = full_id_of(&exporter->earlier),
                    .depth = exporter->earlier.header.depth + 1,
                    .floor_z = exporter->floor_z,
-                   .flags = exporter->snapshot.spool ? EXPORT_CONSISTENT : 0},
+                   .flags = exporter->snapshot.spool ? EXPORT_CONSISTENT : 0,
+                   .origin = exporter->origin},
     };
     memcpy(record.header.pool, exporter->pools[0].name, sizeof record.header.pool);
     snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
-    report->flags = export_report_flags(&record);
+    report->flags |= export_report_flags(&record);
     return writer_put(&exporter->writer, &record, &exporter->setup, 1);
 }
 
@@ -551,6 +588,25 @@ static bool write_header(struct exporter *exporter)
 static bool take_setup(struct exporter *exporter)
 {
     return exporter->prefix.bytes > 0 || exporter->pools[0].name[0] || setup_take(exporter->backup, &exporter->setup);
+}
+
+static bool is_of_other_cluster(const struct exporter *exporter, const struct reader *reader)
+{
+    return reader->header.origin.id && reader->header.origin.id != exporter->origin.id;
+}
+
+static bool take_origin(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    backup->pool = exporter->pools[0];
+    if (!origin_take(backup, &exporter->origin))
+        return false;
+    export_report_origin(&backup->report, &exporter->origin);
+    if (is_of_other_cluster(exporter, &exporter->earlier))
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
+                       "%s is of another cluster, so this export has a deletion for each key that only that one has",
+                       exporter->earlier.source->name);
+    return true;
 }
 
 static bool has_other_pools(const struct exporter *exporter, const struct reader *former)
@@ -573,10 +629,14 @@ static const char *why_former_is_kept(const struct exporter *exporter)
         return "may hold the unreadable registers";
     if (exporter->backup->report.missing_shard_count > 0)
         return "may hold the missing shards";
+    if (exporter->backup->report.missing_instant_count > 0)
+        return "may be as of one instant";
     if (!former->id)
         return NULL;
     if (!former->has_header)
         return "may be of another prefix or pool";
+    if (is_of_other_cluster(exporter, former))
+        return "is of another cluster";
     if (exporter->earlier.id && may_be_in_chain(former, &exporter->earlier))
         return "is in the chain that a restore of this one needs";
     if (!slice_equal(key_copy_slice(&former->prefix), exporter->prefix))
@@ -610,6 +670,23 @@ static bool check_pools(struct exporter *exporter, const struct export_request *
     return is_ok;
 }
 
+static bool finish(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    struct areg_backup_report *report = &backup->report;
+    if (!writer_finish(&exporter->writer, why_former_is_kept(exporter)))
+        return false;
+    if (report->missing_instant_count > 0)
+        report->flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
+    if (report->missing_shard_count > 0)
+        return backup_fail(backup, AREG_ECORRUPT, "some shards have no quorum; the export has the keys of all others");
+    if (report->unreadable_count > 0)
+        return backup_fail(backup, AREG_ECORRUPT,
+                           "some registers are unreadable or missing; the export has all others");
+    return report->missing_instant_count == 0 ||
+           backup_fail(backup, AREG_ECORRUPT, "the export has all keys, but some pools are not as of one instant");
+}
+
 static bool run(struct exporter *exporter, const struct export_request *request)
 {
     struct backup *backup = exporter->backup;
@@ -624,18 +701,13 @@ static bool run(struct exporter *exporter, const struct export_request *request)
     if (exporter->only_checks)
         return check_pools(exporter, request);
     if (!open_files(exporter, request) || !choose_pools(exporter, request) || !fits_earlier(exporter) ||
-        !find_floor(exporter) || !take_setup(exporter) || !begin_pool(exporter, 0))
+        !find_floor(exporter) || !take_setup(exporter) || !take_origin(exporter) || !begin_pool(exporter, 0))
         return false;
     bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
         is_ok = begin_pool(exporter, i) &&
                 (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
-    if (!is_ok || !writer_finish(&exporter->writer, why_former_is_kept(exporter)))
-        return false;
-    if (backup->report.missing_shard_count > 0)
-        return backup_fail(backup, AREG_ECORRUPT, "some shards have no quorum; the export has the keys of all others");
-    return backup->report.unreadable_count == 0 ||
-           backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable or missing; the export has all others");
+    return is_ok && finish(exporter);
 }
 
 static void exporter_destroy(struct exporter **place)

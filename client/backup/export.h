@@ -21,6 +21,7 @@ struct exporter {
     struct reads inner_reads;
     struct log_finder finder;
     struct slice setup; /* counted */
+    struct export_origin origin;
 
     struct snapshot snapshot;    /* of the present pool; it has no spool unless the export is consistent */
     struct reader earlier_ahead; /* `earlier` once more, for the snapshot */

@@ -1,6 +1,5 @@
 #include "client/backup/follower.h"
 
-#include "client/engine/locate.h"
 #include "core/array.h"
 #include "core/minmax.h"
 #include "core/time_units.h"
@@ -108,16 +107,6 @@ static bool take_link(struct follower *follower, struct followed_shard *shard, c
            follow(follower, &next, &shard->pending);
 }
 
-/* False: the engine knows none. */
-static bool copy_known_config(struct backup *backup, uint32_t shard, struct config *config)
-{
-    const struct config *known = sequence_known_config(port_lock(backup->port), shard);
-    if (known)
-        *config = *known;
-    port_unlock(backup->port);
-    return known != NULL;
-}
-
 /* Any operation makes the engine find the latest configuration. */
 static bool search(struct follower *follower)
 {
@@ -127,7 +116,7 @@ static bool search(struct follower *follower)
     for (uint32_t i = 0; i < follower->range.count && !backup->error; i++) {
         struct followed_shard *shard = &follower->shards[i];
         shard->is_followed &= backup_needs_shard(backup, follower->range.first + i, follower->prefix);
-        if (shard->is_followed && copy_known_config(backup, follower->range.first + i, &config))
+        if (shard->is_followed && backup_known_config(backup, follower->range.first + i, &config))
             take_finalized(follower, shard, &config);
     }
     return !backup->error;
@@ -148,7 +137,7 @@ bool follower_open(struct follower *follower)
         const uint32_t shard = follower->range.first + i;
         if (!backup_needs_shard(backup, shard, follower->prefix))
             continue;
-        if (!copy_known_config(backup, shard, &config))
+        if (!backup_known_config(backup, shard, &config))
             return backup_fail(backup, AREG_EUNAVAIL, "no member of shard %u answers", shard);
         follower->is_transactional |= config.kind >= POOL_TRANSACTIONAL;
         follower->shards[i].is_followed = config.kind >= POOL_DECIDED;

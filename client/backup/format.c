@@ -76,13 +76,19 @@ static bool has_value(const struct export_record *record)
     return record->kind == EXPORT_PUT || record->kind == EXPORT_PIECE;
 }
 
+/* The TTL of a PUT, or the size of a SAME. */
+static bool has_last_number(const struct export_record *record)
+{
+    return record->ttl_ms > 0 || record->size.is_known;
+}
+
 static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
-        return 11;
-    if (record->ttl_ms > 0)
+        return 12;
+    if (has_last_number(record))
         return 8;
-    return record->kind == EXPORT_END ? 2 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
+    return record->kind == EXPORT_END ? 4 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
 }
 
 void export_record_put(struct bytes_writer *writer, const struct export_record *record)
@@ -105,7 +111,9 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_number(writer, record->header.flags);
         put_fixed(writer, MSGPACK_BIN32, record->value.bytes);
     } else if (record->kind == EXPORT_END) {
-        field_put_number(writer, record->missing_shard_count);
+        field_put_number(writer, record->end.missing_shard_count);
+        field_put_number(writer, record->end.missing_instant_count);
+        field_put_number(writer, record->end.flags);
     } else if (record->kind == EXPORT_POOL) {
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
@@ -130,14 +138,39 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
     }
 }
 
+static void put_origin(struct bytes_writer *writer, const struct export_origin *origin)
+{
+    unsigned count = 0;
+    while (count < EXPORT_INCARNATION_COUNT_MAX && origin->incarnations[count])
+        count++;
+    field_put_array(writer, 4);
+    field_put_text(writer, origin->name);
+    field_put_number(writer, origin->id);
+    field_put_array(writer, count);
+    for (unsigned i = 0; i < count; i++)
+        field_put_number(writer, origin->incarnations[i]);
+    field_put_number(writer, origin->restored_id);
+}
+
 void export_record_put_tail(struct bytes_writer *writer, const struct export_record *record)
 {
-    if (has_tail(record))
+    if (record->kind == EXPORT_HEADER)
+        put_origin(writer, &record->header.origin);
+    else if (has_tail(record))
         field_put_text(writer, record->pool.name);
-    else if (record->ttl_ms > 0)
+    else if (has_last_number(record))
         field_put_nil(writer);
-    if (record->ttl_ms > 0)
-        field_put_number(writer, record->ttl_ms);
+    if (has_last_number(record))
+        field_put_number(writer, record->size.is_known ? record->size.bytes : record->ttl_ms);
+}
+
+void export_report_origin(struct areg_backup_report *report, const struct export_origin *origin)
+{
+    _Static_assert(sizeof report->incarnations == sizeof origin->incarnations, "a report has all of them");
+    memcpy(report->cluster, origin->name, sizeof origin->name);
+    memcpy(report->incarnations, origin->incarnations, sizeof origin->incarnations);
+    report->cluster_id = origin->id;
+    report->restored_id = origin->restored_id;
 }
 
 uint64_t export_report_flags(const struct export_record *header)
@@ -180,6 +213,29 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
     pool->is_deleted = flags & EXPORT_POOL_DELETED;
 }
 
+static void get_origin(struct field_reader *reader, struct export_origin *origin)
+{
+    field_open_array(reader, malformed);
+    get_string(reader, origin->name, sizeof origin->name);
+    origin->id = field_get_number(reader, UINT64_MAX, malformed);
+    field_open_array(reader, malformed);
+    for (unsigned i = 0; i < EXPORT_INCARNATION_COUNT_MAX && field_has_more(reader); i++)
+        origin->incarnations[i] = field_get_number(reader, UINT64_MAX, malformed);
+    field_close_array(reader);
+    origin->restored_id = field_get_number(reader, UINT64_MAX, malformed);
+    field_close_array(reader);
+}
+
+static void get_end(struct field_reader *reader, struct export_end *end)
+{
+    if (field_has_more(reader))
+        end->missing_shard_count = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        end->missing_instant_count = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        end->flags = field_get_number(reader, UINT64_MAX, malformed);
+}
+
 /* The version comes first, because a later one may define other fields. */
 static void get_header(struct field_reader *reader, struct export_record *record)
 {
@@ -201,6 +257,8 @@ static void get_header(struct field_reader *reader, struct export_record *record
         record->header.flags = field_get_number(reader, UINT64_MAX, malformed);
     if (field_has_more(reader))
         record->value = field_get_bin(reader, 0, AREG_VALUE_BYTES_MAX, malformed);
+    if (field_has_more(reader))
+        get_origin(reader, &record->header.origin);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)
@@ -221,6 +279,8 @@ static void get_register(struct field_reader *reader, struct export_record *reco
         get_pool_name(reader, record->pool.name);
     if (record->kind == EXPORT_PUT && field_has_more(reader) && !field_take_nil(reader))
         record->ttl_ms = field_get_number(reader, TTL_MS_MAX, malformed);
+    if (record->kind == EXPORT_SAME && field_has_more(reader) && !field_take_nil(reader))
+        record->size = (struct export_size){true, field_get_number(reader, UINT64_MAX, malformed)};
 }
 
 bool export_record_get(struct slice bytes, struct export_record *record)
@@ -240,8 +300,8 @@ bool export_record_get(struct slice bytes, struct export_record *record)
         get_pool(&reader, &record->pool);
     else if (kind != EXPORT_END)
         get_register(&reader, record);
-    else if (field_has_more(&reader))
-        record->missing_shard_count = field_get_number(&reader, UINT64_MAX, malformed);
+    else
+        get_end(&reader, &record->end);
     field_close_array(&reader);
     record->key.owner = record->value.owner = bytes.owner;
     return !reader.why && reader.at == reader.end;

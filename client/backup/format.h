@@ -15,10 +15,12 @@ enum {
     EXPORT_VERSION = 1,
     EXPORT_HEAD_BYTES = 34,
     EXPORT_HEAD_FIRST_BYTE = 0x96,
-    /* A record that this release writes, without the bytes of its value. */
+    /* A record that this release writes, up to the bytes of its value. */
     EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 96,
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
     EXPORT_POOL_COUNT_MAX = 2 * POOL_COUNT_MAX, /* those of the cluster, and the deleted ones */
+    EXPORT_INCARNATION_COUNT_MAX = 8,
+    EXPORT_TAIL_BYTES_MAX = CLUSTER_NAME_BYTES_MAX + 9 * EXPORT_INCARNATION_COUNT_MAX + 32,
 };
 
 /** The part of a frame before its record. */
@@ -52,6 +54,16 @@ enum {
 
 /** The flags of a header. */
 enum { EXPORT_CONSISTENT = 1 };
+/** The flags of an end mark. */
+enum { EXPORT_HALF_RESTORED = 1 };
+
+/** The exported cluster, as in struct areg_backup_report. Zeroed in the files of releases before 0.4.0. */
+struct export_origin {
+    char name[CLUSTER_NAME_BYTES_MAX + 1];
+    uint64_t id;
+    uint64_t incarnations[EXPORT_INCARNATION_COUNT_MAX];
+    uint64_t restored_id;
+};
 
 struct export_header {
     uint64_t version;
@@ -62,6 +74,19 @@ struct export_header {
     uint64_t floor_z; /* the highest floor of the exported shards */
     uint64_t flags;
     char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
+    struct export_origin origin;
+};
+
+struct export_end {
+    uint64_t missing_shard_count;
+    uint64_t missing_instant_count;
+    uint64_t flags;
+};
+
+/** The size of a value or an object. */
+struct export_size {
+    bool is_known;
+    uint64_t bytes;
 };
 
 /** The checksum of a register's value in the earlier export; inside a log, of the head's value. A piece's number. */
@@ -89,9 +114,10 @@ struct export_record {
     struct tag tag;
     uint32_t flags;
     struct export_base base;
-    struct slice value;           /* PUT, PIECE; HEADER: the set-up (setup.h), or empty */
-    uint64_t ttl_ms;              /* PUT: the time that was left; 0: the key does not expire */
-    uint64_t missing_shard_count; /* END */
+    struct slice value;      /* PUT, PIECE; HEADER: the set-up (setup.h), or empty */
+    uint64_t ttl_ms;         /* PUT: the time that was left; 0: the key does not expire */
+    struct export_size size; /* SAME */
+    struct export_end end;
 };
 
 void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head);
@@ -102,6 +128,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
 void export_record_put_tail(struct bytes_writer *writer, const struct export_record *record);
 /** The `flags` of struct areg_backup_report for a file with this header. */
 uint64_t export_report_flags(const struct export_record *header);
+void export_report_origin(struct areg_backup_report *report, const struct export_origin *origin);
 /** The record's slices point into `bytes`, and have the same owner. False: it is malformed. */
 bool export_record_get(struct slice bytes, struct export_record *record);
 

@@ -16,11 +16,11 @@
  */
 #include "client/backup/import.h"
 
+#include "client/backup/contents.h"
 #include "client/backup/procedures.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
-#include "core/text/append.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,12 +33,7 @@ enum { JOURNAL_TIME_SHARE = 16 };
 
 void import_note(struct importer *importer)
 {
-    const struct export_record *record = &importer->reader.record;
-    backup_count(importer->backup, record);
-    if (record->kind == EXPORT_LOST)
-        backup_problem(importer->backup,
-                       problem_of_key(AREG_PROBLEM_UNREADABLE, shown_key(record->key, record->flags & EXPORT_OBJECTS)),
-                       "the export could not read it, so the file has no value for it");
+    contents_note_record(&importer->reader);
 }
 
 /* ---------------------------------------------------------------- the journal */
@@ -287,48 +282,6 @@ static bool import_all(struct importer *importer)
 
 /* ---------------------------------------------------------------- the call */
 
-/* Pieces and the inner registers of logs are no keys for users. */
-static void list_record(const struct backup *backup, const struct export_record *record, areg_export_entry_fn *each)
-{
-    static const char *const states[] = {
-        [EXPORT_PUT] = "value", [EXPORT_DEL] = "deleted", [EXPORT_SAME] = "unchanged", [EXPORT_LOST] = "lost"};
-    const bool is_object = record->flags & EXPORT_OBJECTS;
-    const struct slice key = shown_key(record->key, is_object);
-    if (record->kind == EXPORT_PIECE || unit_key(record).bytes != record->key.bytes)
-        return;
-    /* A tombstone can be unchanged, too. It had no value in the earlier export. */
-    const char *state = states[record->kind == EXPORT_SAME && !record->base.is_known ? EXPORT_DEL : record->kind];
-    struct areg_export_entry entry = {record->pool.name, key.at, key.bytes, state, record->value.bytes, record->ttl_ms};
-    __attribute__((cleanup(name_fini))) struct object_name name = {0};
-    if (is_object && name_decode(record->value, &name) == AREG_OK)
-        entry.value_bytes = name.manifest.bytes;
-    each(&entry, backup->arg);
-}
-
-static void check_all(struct importer *importer, areg_export_entry_fn *each)
-{
-    struct reader *reader = &importer->reader;
-    for (select_records(importer); reader->has_more; reader_advance(reader)) {
-        import_note(importer);
-        if (each)
-            list_record(importer->backup, &reader->record, each);
-    }
-}
-
-static void describe_file(const struct reader *reader, struct areg_backup_report *report)
-{
-    report->id = reader->id;
-    report->flags = reader->report_flags;
-    report->since_id = reader->header.since_id;
-    report->begin_ms = reader->header.begin_ms;
-    report->total_bytes = reader->source->size_bytes;
-    report->prefix_bytes = reader->prefix.bytes;
-    memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
-    snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
-    for (unsigned i = 0; i < reader->pool_count; i++)
-        text_append(report->named_pools, sizeof report->named_pools, "%s%s", i > 0 ? " " : "", reader->pools[i].name);
-}
-
 static bool run(struct importer *importer, const struct import_request *request)
 {
     struct backup *backup = importer->backup;
@@ -338,18 +291,14 @@ static bool run(struct importer *importer, const struct import_request *request)
     if (!selection_init(&importer->selection, backup, &request->selection) ||
         !reader_open(reader, backup, READER_IMPORT, source))
         return false;
-    describe_file(reader, report);
+    contents_note_header(reader);
     if (request->setup)
         *request->setup = slice_ref(reader->setup);
-    else if (!backup->port)
-        check_all(importer, request->each);
-    else if (reader->has_more || report->damage_count == 0)
+    else if (!backup->port && select_records(importer))
+        contents_check(reader, request->each);
+    else if (backup->port && (reader->has_more || report->damage_count == 0))
         import_all(importer);
-    report->missing_shard_count = reader->missing_shard_count;
-    if (reader->missing_shard_count > 0)
-        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_SHARD},
-                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum",
-                       reader->missing_shard_count, reader->missing_shard_count > 1 ? "s" : "");
+    contents_note_end(reader);
     if (report->id == 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",
                            source->name);

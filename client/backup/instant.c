@@ -1,13 +1,14 @@
 /*
  * Like the read of a transaction, this reads all keys, and then checks that none has changed:
  *
- *     read all keys --> CHECK: fetch the hints, and read the suspects --> none has changed: done
- *                         ^                                      |
- *                         +-- once few are left, in a PAUSE <----+
+ *     read all keys --> CHECK: fetch the hints, and the suspects' tags --> fetch their values --> no change: done
+ *                         ^                                                      |
+ *                         +------------ once few are left, in a PAUSE <----------+
  *
  * A *suspect* is a key with a hint above its last read. It stays one until a read reaches the hint, because a write
  * that one member has stored may complete at any time, without another hint. Only the check makes the result right. The
- * pause just lets it succeed.
+ * pause just lets it succeed. In a pause, values are fetched only after the last check. So the pause must last until
+ * the hosts have these requests, and their replies may take any time.
  */
 #include "client/backup/instant.h"
 
@@ -32,15 +33,20 @@ enum {
     NAMED_COUNT_MAX = 3,
 };
 
+struct key_list {
+    struct snapshot_key **keys;
+    size_t count;
+    size_t room;
+};
+
 struct instant {
     struct backup *backup;
     struct snapshot *snapshot;
     struct reads *reads;
     struct follower follower;
     uint64_t change_count; /* of the follower, when the keys were last compared with the configurations */
-    struct snapshot_key **suspects;
-    size_t suspect_count;
-    size_t suspect_room;
+    struct key_list suspects;
+    struct key_list tagged; /* has all keys in the state SNAPSHOT_TAGGED */
     /* What the last check has found changed. */
     uint64_t changed_count;
     const struct snapshot_key *changed[NAMED_COUNT_MAX];
@@ -59,15 +65,20 @@ static bool has_open_hint(const struct snapshot_key *key)
     return tag_compare(key->hint, key->version) > 0 || (key->has_value_hint && tag_is_floor(key->version));
 }
 
+static bool add_key(struct instant *instant, struct key_list *list, struct snapshot_key *key)
+{
+    if (!array_grow((void **)&list->keys, list->count, &list->room, sizeof(void *)))
+        return backup_fail_memory(instant->backup);
+    list->keys[list->count++] = key;
+    return true;
+}
+
 static bool suspect(struct instant *instant, struct snapshot_key *key)
 {
     if (key->is_suspect)
         return true;
-    if (!array_grow((void **)&instant->suspects, instant->suspect_count, &instant->suspect_room, sizeof(void *)))
-        return backup_fail_memory(instant->backup);
     key->is_suspect = true;
-    instant->suspects[instant->suspect_count++] = key;
-    return true;
+    return add_key(instant, &instant->suspects, key);
 }
 
 /* The export reads each key that may be the head of a log with inner registers, even if it is unchanged. */
@@ -182,46 +193,64 @@ static bool is_as_before(const struct snapshot_key *key, const struct access *ac
     return is_unreadable ? !is_readable(key) : key->error == access->error && tag_equal(key->tag, access->tag);
 }
 
-static bool take_suspect(struct instant *instant, struct snapshot_key *key, const struct access *access)
+static bool take_again(struct instant *instant, struct snapshot_key *key, const struct access *access)
 {
+    const bool was_tagged = key->state == SNAPSHOT_TAGGED;
     if (!is_as_before(key, access))
         instant->changed[instant->changed_count++ % NAMED_COUNT_MAX] = key;
-    if (!keep_read(instant, key, access))
+    if (!keep_read(instant, key, access) ||
+        (!was_tagged && key->state == SNAPSHOT_TAGGED && !add_key(instant, &instant->tagged, key)))
         return false;
     if (PLANTED(PLANT_EXPORT_FORGETS_HINT))
         key->hint = TAG_ZERO;
-    key->is_suspect = is_readable(key) && has_open_hint(key);
-    return true;
+    return !is_readable(key) || !has_open_hint(key) || suspect(instant, key);
 }
 
-static bool read_suspects(struct instant *instant)
+static void key_list_fini(struct key_list *list)
 {
+    free((void *)list->keys);
+}
+
+/* Take all keys off the list, and read them with a GET or a STAT. */
+static bool read_again(struct instant *instant, struct key_list *list, enum client_op_kind kind)
+{
+    __attribute__((cleanup(key_list_fini))) struct key_list taken = *list;
     struct reads *reads = instant->reads;
-    size_t kept_count = 0;
-    instant->changed_count = 0;
+    *list = (struct key_list){0};
+    reads->only_stats = kind == CLIENT_STAT;
     for (size_t next = 0;; reads_drop_first(reads)) {
-        for (; next < instant->suspect_count && reads_have_room(reads); next++) {
-            struct snapshot_key *key = instant->suspects[next];
-            reads_add(reads, &(struct listed_key){.key = snapshot_key_slice(key)}, true)->subject = key;
+        for (; next < taken.count && reads_have_room(reads); next++) {
+            struct snapshot_key *key = taken.keys[next];
+            const struct listed_key listed = {.key = snapshot_key_slice(key),
+                                              .has_size = true,
+                                              .value_bytes = reads->only_stats ? 0 : key->value_bytes};
+            if (reads->only_stats || key->state == SNAPSHOT_TAGGED)
+                reads_add(reads, &listed, true)->subject = key;
         }
         const struct read *read = reads_first(reads);
-        struct snapshot_key *key = read ? read->subject : NULL;
-        if (!key || !take_suspect(instant, key, &read->access))
-            break;
-        if (key->is_suspect)
-            instant->suspects[kept_count++] = key;
+        if (!read || !take_again(instant, read->subject, &read->access))
+            return !instant->backup->error;
     }
-    instant->suspect_count = kept_count;
-    return !instant->backup->error;
 }
 
 /* ---------------------------------------------------------------- finding the instant */
 
-/* Returns whether the snapshot is the pool's state at the beginning of this call. */
+/* Returns whether the snapshot's tags are the pool's state at the beginning of this call. */
 static bool check(struct instant *instant, struct key_hold pause)
 {
-    return follower_fetch(&instant->follower, pause) && suspect_vanished(instant) && read_suspects(instant) &&
-           (instant->changed_count == 0 || (pause.id && PLANTED(PLANT_EXPORT_TRUSTS_PAUSE)));
+    if (!follower_fetch(&instant->follower, pause) || !suspect_vanished(instant))
+        return false;
+    instant->changed_count = 0;
+    for (size_t i = 0; i < instant->suspects.count; i++)
+        instant->suspects.keys[i]->is_suspect = false;
+    return read_again(instant, &instant->suspects, CLIENT_STAT) && instant->changed_count == 0;
+}
+
+/* Returns whether the last check has passed, and the snapshot has the values of its tags. A tag has one value (I6). */
+static bool fetch_values(struct instant *instant)
+{
+    return !instant->backup->error && snapshot_compact(instant->snapshot) &&
+           read_again(instant, &instant->tagged, CLIENT_GET) && instant->changed_count == 0;
 }
 
 /* The listings of the hosts, and the bulk of the changes, must not cost writers any time. */
@@ -231,12 +260,14 @@ static bool check_without_pause(struct instant *instant)
     uint64_t last_count = UINT64_MAX;
     for (unsigned i = 0; i < CATCH_UP_COUNT_MAX && !instant->backup->error; i++) {
         const uint64_t begin_ns = port_now_ns(port);
-        if (check(instant, (struct key_hold){0}))
+        check(instant, (struct key_hold){0});
+        const uint64_t changed_count = instant->changed_count;
+        if (fetch_values(instant))
             return true;
         const bool is_quick = port_now_ns(port) - begin_ns < (uint64_t)QUICK_CHECK_MS * MS;
-        if (!instant->follower.is_reader && (is_quick || instant->changed_count >= last_count))
+        if (!instant->follower.is_reader && (is_quick || changed_count >= last_count))
             break;
-        last_count = instant->changed_count;
+        last_count = changed_count;
     }
     return false;
 }
@@ -247,9 +278,10 @@ static bool check_in_pause(struct instant *instant)
     const struct key_hold pause = {.id = backup->driver->draw_id(backup), .time_ms = PAUSE_MS_MAX};
     const uint64_t begin_ns = port_now_ns(backup->port);
     const uint64_t end_ns = begin_ns + (uint64_t)PAUSE_MS_MAX * MS;
+    const bool is_trusted = PLANTED(PLANT_EXPORT_TRUSTS_PAUSE);
     bool is_found = false;
     while (!is_found && !backup->error && port_now_ns(backup->port) < end_ns)
-        is_found = check(instant, pause);
+        is_found = (check(instant, pause) || is_trusted) && (fetch_values(instant) || is_trusted);
     if (backup->error || !follower_end_pause(&instant->follower, pause.id))
         return false;
     const uint64_t pause_ms = (u64_min(port_now_ns(backup->port), end_ns) - begin_ns + MS - 1) / MS;
@@ -290,7 +322,9 @@ static void instant_fini(struct instant *instant)
 {
     reads_fini(instant->reads);
     follower_close(&instant->follower);
-    free((void *)instant->suspects);
+    instant->reads->only_stats = instant->reads->is_eager = false;
+    key_list_fini(&instant->suspects);
+    key_list_fini(&instant->tagged);
 }
 
 bool instant_take(struct snapshot *snapshot, const struct instant_request *request)
@@ -303,7 +337,8 @@ bool instant_take(struct snapshot *snapshot, const struct instant_request *reque
         .follower = {.backup = backup, .prefix = request->prefix, .each = take_hint, .arg = &instant}};
     if (!follower_open(&instant.follower) || !instant.follower.is_transactional)
         return !backup->error;
-    if (!snapshot->spool->reset(snapshot->spool) || !recall_earlier(&instant, request->earlier) ||
+    instant.reads->is_eager = true;
+    if (!snapshot->spool->truncate(snapshot->spool, 0) || !recall_earlier(&instant, request->earlier) ||
         !read_all(&instant) || !find_instant(&instant))
         return false; /* NOLINT(clang-analyzer-unix.Malloc): it does not see the cleanup by instant_fini() */
     snapshot_sort(snapshot);

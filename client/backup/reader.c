@@ -166,7 +166,7 @@ static void take_record(struct reader *reader)
         key_copy_set(&reader->last_key, shown_key(reader->record.key, reader->record.flags & EXPORT_OBJECTS));
         return;
     }
-    reader->missing_shard_count = reader->record.missing_shard_count;
+    reader->end = reader->record.end;
     if (need(reader, 1)) {
         char what[128];
         snprintf(what, sizeof what, "bytes follow the end mark at byte %" PRIu64 ", and are ignored", reader->position);

@@ -30,9 +30,9 @@ struct reader {
     bool has_header;
     struct export_header header;
     struct key_copy prefix;
-    struct slice setup;           /* counted */
-    uint64_t report_flags;        /* see export_report_flags() */
-    uint64_t missing_shard_count; /* known at the end of the file */
+    struct slice setup;    /* counted */
+    uint64_t report_flags; /* see export_report_flags() */
+    struct export_end end; /* known at the end of the file */
     reader_filter_fn *filter;
     void *filter_arg;
     struct key_copy last_key; /* of the last intact record, as users call it */

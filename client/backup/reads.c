@@ -104,7 +104,7 @@ static bool begin_read(struct reads *reads, struct read *read)
 /* The last register waits for the next key, which may show that it is a log. */
 static void begin_reads(struct reads *reads)
 {
-    const uint64_t end = u64_max(reads->end - 1, reads->first + 1);
+    const uint64_t end = reads->is_eager ? reads->end : u64_max(reads->end - 1, reads->first + 1);
     while (reads->begun < end && !reads->backup->error && begin_read(reads, reads_at(reads, reads->begun)))
         reads->begun++;
 }

@@ -16,6 +16,7 @@ struct earlier {
     uint32_t flags;
     bool has_ttl;
     struct export_base base;
+    struct export_size size;
 };
 
 struct read {
@@ -37,6 +38,7 @@ struct reads {
     struct reader *salvage; /* or NULL; what an interrupted export has read, used if its tags are the listed ones */
     bool is_inside_log;
     bool only_stats; /* the reads fetch no values */
+    bool is_eager;   /* no read will turn out to be a log, so the last one need not wait */
     uint64_t first;  /* these three count all reads that were ever added */
     uint64_t begun;
     uint64_t end;

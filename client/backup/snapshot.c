@@ -2,13 +2,14 @@
 
 #include "codec/checksum.h"
 #include "core/array.h"
+#include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUCKET_COUNT_MIN = 256 };
+enum { BUCKET_COUNT_MIN = 256, STALE_SHARE_MAX = 5 };
 
 /* ---------------------------------------------------------------- the table */
 
@@ -108,6 +109,7 @@ bool snapshot_store(struct snapshot *snapshot, struct snapshot_key *key, const s
 {
     const bool has_value =
         key->state == SNAPSHOT_READ && !key->error && !access->error && tag_equal(key->tag, access->tag);
+    snapshot->stale_bytes += key->state == SNAPSHOT_READ && !has_value ? key->value_bytes : 0;
     key->state = SNAPSHOT_READ;
     key->error = (uint8_t)access->error;
     key->tag = access->tag;
@@ -120,10 +122,40 @@ bool snapshot_store(struct snapshot *snapshot, struct snapshot_key *key, const s
     key->value_bytes = key->checksum = 0;
     if (is_unreadable(access->error))
         return append(snapshot, key, slice_borrow(access->detail, strlen(access->detail)));
+    if (!access->error && access->value_bytes > 0 && access->piece_count == 0) {
+        key->state = SNAPSHOT_TAGGED;
+        key->value_bytes = access->value_bytes;
+    }
     for (unsigned i = 0; i < access->piece_count; i++)
         if (!append(snapshot, key, access->pieces[i]))
             return false;
     return true;
+}
+
+static int compare_offsets(const void *a, const void *b)
+{
+    return u64_compare((*(struct snapshot_key *const *)a)->offset, (*(struct snapshot_key *const *)b)->offset);
+}
+
+bool snapshot_compact(struct snapshot *snapshot)
+{
+    struct spool *spool = snapshot->spool;
+    if (snapshot->stale_bytes <= snapshot->spool_bytes / STALE_SHARE_MAX)
+        return true;
+    qsort((void *)snapshot->keys, snapshot->count, sizeof(struct snapshot_key *), compare_offsets);
+    uint64_t end = 0;
+    for (size_t i = 0; i < snapshot->count; i++) {
+        struct snapshot_key *key = snapshot->keys[i];
+        const struct spool_part part = {key->offset, key->state == SNAPSHOT_READ ? key->value_bytes : 0};
+        if (part.bytes > 0 && part.offset > end && !(backup_tick(snapshot->backup) && spool->move(spool, part, end)))
+            return false;
+        key->offset = end;
+        end += part.bytes;
+    }
+    CHECK(end == snapshot->spool_bytes - snapshot->stale_bytes);
+    snapshot->spool_bytes = end;
+    snapshot->stale_bytes = 0;
+    return spool->truncate(spool, end);
 }
 
 static bool load(struct snapshot *snapshot, const struct snapshot_key *key, uint8_t *to)
@@ -152,6 +184,7 @@ bool snapshot_answer(struct snapshot *snapshot, enum client_op_kind kind, struct
             (struct access){.port = access->port, .error = AREG_ENOTFOUND, .is_decided = found && found->is_decided};
         return true;
     }
+    CHECK(found->state != SNAPSHOT_TAGGED);
     const bool needs_value = kind == CLIENT_GET && !found->error && found->value_bytes > 0;
     if (needs_value && found->state == SNAPSHOT_UNCHANGED)
         return false;

@@ -12,6 +12,7 @@ enum snapshot_state {
     SNAPSHOT_UNREAD,    /* it counts as absent */
     SNAPSHOT_EARLIER,   /* the same, but the earlier export has it under `tag` */
     SNAPSHOT_UNCHANGED, /* since that export; the spool lacks its value */
+    SNAPSHOT_TAGGED,    /* a STAT has shown its tag and size; the spool lacks its value */
     SNAPSHOT_READ,
 };
 
@@ -42,6 +43,7 @@ struct snapshot {
     struct backup *backup;
     struct spool *spool;
     uint64_t spool_bytes;
+    uint64_t stale_bytes;       /* of these: values that were replaced */
     struct snapshot_key **keys; /* in the order of core/key.h after snapshot_sort() */
     size_t count;
     size_t room;
@@ -65,8 +67,10 @@ void snapshot_clear(struct snapshot *snapshot);
 struct snapshot_key *snapshot_find(const struct snapshot *snapshot, struct slice key);
 /** The same, but the key is added if necessary. NULL after a failure. */
 struct snapshot_key *snapshot_take(struct snapshot *snapshot, struct slice key);
-/** Keep the outcome of a GET. */
+/** Keep the outcome of a GET or STAT. */
 bool snapshot_store(struct snapshot *snapshot, struct snapshot_key *key, const struct access *access);
+/** If more than a fifth of the spool is stale, close its gaps. This changes the order of `keys`. */
+bool snapshot_compact(struct snapshot *snapshot);
 void snapshot_sort(struct snapshot *snapshot);
 
 /** Give a cleared access the outcome of a GET or STAT. False: it needs a value that only the cluster has. */

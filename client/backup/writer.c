@@ -34,7 +34,7 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
     uint8_t begin[EXPORT_HEAD_BYTES + EXPORT_FIELDS_BYTES_MAX];
     struct bytes_writer fields = bytes_writer_on(begin + EXPORT_HEAD_BYTES, EXPORT_FIELDS_BYTES_MAX);
     export_record_put(&fields, record);
-    uint8_t end[2 * POOL_NAME_BYTES_MAX];
+    uint8_t end[EXPORT_TAIL_BYTES_MAX];
     struct bytes_writer tail = bytes_writer_on(end, sizeof end);
     export_record_put_tail(&tail, record);
     CHECK(!fields.failed && !tail.failed);
@@ -65,7 +65,11 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
 
 bool writer_finish(struct writer *writer, const char *why_kept)
 {
-    const struct export_record end = {.kind = EXPORT_END,
-                                      .missing_shard_count = writer->backup->report.missing_shard_count};
+    const struct areg_backup_report *report = &writer->backup->report;
+    const struct export_record end = {
+        .kind = EXPORT_END,
+        .end = {.missing_shard_count = report->missing_shard_count,
+                .missing_instant_count = report->missing_instant_count,
+                .flags = report->flags & AREG_EXPORT_HALF_RESTORED ? EXPORT_HALF_RESTORED : 0}};
     return writer_put(writer, &end, NULL, 0) && write_buffer(writer) && writer->sink->commit(writer->sink, why_kept);
 }

@@ -105,6 +105,7 @@ static const char *name_of(enum areg_problem_kind kind)
         [AREG_PROBLEM_SKIPPED] = "skipped",       [AREG_PROBLEM_PLAIN_POOL] = "plain_pool",
         [AREG_PROBLEM_FILE_KEPT] = "file_kept",   [AREG_PROBLEM_POOL] = "pool",
         [AREG_PROBLEM_DOUBT] = "doubt",           [AREG_PROBLEM_SHARD] = "shard",
+        [AREG_PROBLEM_NO_INSTANT] = "no_instant",
     };
     return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "other";
 }
@@ -198,6 +199,10 @@ static void print_report_json(struct json_writer *json, const struct areg_backup
     json_bool(json, "has_setup", report->flags & AREG_EXPORT_HAS_SETUP);
     json_uint(json, "missing_shards", report->missing_shard_count);
     json_uint(json, "pause_ms", report->pause_ms);
+    json_uint(json, "missing_instants", report->missing_instant_count);
+    json_bool(json, "half_restored", report->flags & AREG_EXPORT_HALF_RESTORED);
+    json_string(json, "cluster", report->cluster);
+    print_id_json(json, "cluster_id", report->cluster_id);
 }
 
 const char *backup_summary(const struct areg_backup_report *report, char line[BACKUP_SUMMARY_BYTES])
@@ -215,12 +220,15 @@ const char *backup_summary(const struct areg_backup_report *report, char line[BA
     snprintf(line, BACKUP_SUMMARY_BYTES, "%s; export %016" PRIx64 " of %s%s%s", print_counts(report, counts),
              report->id, time_text, report->begin_ms ? ", " : "", report->begin_ms ? since : "");
     text_append(line, BACKUP_SUMMARY_BYTES, "%s%s", report->flags & AREG_EXPORT_CONSISTENT ? ", consistent" : "",
-                report->missing_shard_count > 0 ? ", partial" : "");
+                report->missing_shard_count + report->missing_instant_count > 0 ? ", partial" : "");
     if (report->pool[0])
         snprintf(line + strlen(line), BACKUP_SUMMARY_BYTES - strlen(line), ", only the pool %s", report->pool);
     if (report->prefix_bytes > 0)
         snprintf(line + strlen(line), BACKUP_SUMMARY_BYTES - strlen(line), ", prefix \"%s\"",
                  key_print(slice_borrow(report->prefix, report->prefix_bytes), text));
+    if (report->cluster[0])
+        text_append(line, BACKUP_SUMMARY_BYTES, ", cluster %s",
+                    key_print(slice_borrow(report->cluster, strlen(report->cluster)), text));
     return line;
 }
 

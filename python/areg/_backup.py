@@ -15,7 +15,7 @@ from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
-_PROBLEM_KINDS = dict(enumerate("unreadable damaged skipped plain_pool file_kept pool doubt shard".split(), 1))
+_PROBLEM_KINDS = dict(enumerate("unreadable damaged skipped plain_pool file_kept pool doubt shard no_instant".split(), 1))
 _KEEP_EXISTING, _FORCE = 1, 2
 _CONSISTENT, _PARTIAL = 1, 2
 
@@ -24,7 +24,7 @@ class Problem(NamedTuple):
     """
     Something that has not stopped an export or an import.
 
-    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept", "pool", "doubt" or "shard"
+    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept", "pool", "doubt", "shard" or "no_instant"
     key     None if it concerns the file
     offset  of damage in the file
     """
@@ -98,7 +98,7 @@ class _Copy(Work[Report]):
         for problem in report.problems:
             if problem.kind == "doubt":
                 warnings.warn(f"{problem.key!r}: {problem.message}" if problem.key else problem.message, RuntimeWarning)
-            elif problem.kind == "plain_pool" or (problem.kind in ("pool", "shard") and not code):
+            elif problem.kind == "plain_pool" or (problem.kind in ("pool", "shard", "no_instant") and not code):
                 warnings.warn(problem.message, RuntimeWarning)
         if not code:
             return report

@@ -267,6 +267,10 @@ class CCall(ctypes.Structure):
     ]
 
 
+class CExportPool(ctypes.Structure):
+    _fields_ = [("name", c_char * 40), *_fields(c_uint64, "key_count value_bytes lost_count")]
+
+
 class CBackupReport(ctypes.Structure):
     _fields_ = [
         ("struct_bytes", c_size_t),
@@ -278,12 +282,18 @@ class CBackupReport(ctypes.Structure):
         ("prefix", ctypes.c_uint8 * 1024),
         ("pool", c_char * 40),
         ("named_pools", c_char * 2176),
-        *_fields(c_uint64, "flags missing_shard_count staged_count instant_count pause_ms"),
+        *_fields(c_uint64, "flags missing_shard_count staged_count instant_count pause_ms missing_instant_count"),
+        ("cluster", c_char * 72),
+        ("cluster_id", c_uint64),
+        ("incarnations", c_uint64 * 8),
+        ("restored_id", c_uint64),
+        ("pool_count", c_size_t),
+        ("pools", CExportPool * 64),
     ]
 
 
 class CProblem(ctypes.Structure):
-    _fields_ = [("kind", c_int), ("key", c_void_p), ("key_bytes", c_size_t), ("offset", c_uint64), ("detail", c_char_p)]
+    _fields_ = [("kind", c_int), *_sized(c_void_p, "key"), ("offset", c_uint64), *_fields(c_char_p, "detail pool")]
 
 
 CALL = POINTER(CCall)

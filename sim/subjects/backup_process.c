@@ -196,9 +196,19 @@ struct memory_sink memory_sink_create(void)
     return (struct memory_sink){.sink = {.begin = begin_sink, .append = append, .commit = commit}};
 }
 
-static bool reset_spool(struct spool *spool)
+static bool truncate_spool(struct spool *spool, uint64_t bytes)
 {
-    ((struct memory_spool *)spool)->output.file.bytes = 0;
+    struct memory_file *file = &((struct memory_spool *)spool)->output.file;
+    CHECK(bytes <= file->bytes);
+    file->bytes = bytes;
+    return true;
+}
+
+static bool move_in_spool(struct spool *spool, struct spool_part part, uint64_t to_offset)
+{
+    const struct memory_file *file = &((struct memory_spool *)spool)->output.file;
+    CHECK(to_offset < part.offset && part.offset + part.bytes <= file->bytes);
+    memmove(file->at + to_offset, file->at + part.offset, part.bytes);
     return true;
 }
 
@@ -218,7 +228,8 @@ static bool read_spool(struct spool *spool, uint64_t offset, uint8_t *to, size_t
 
 struct memory_spool memory_spool_create(void)
 {
-    return (struct memory_spool){.spool = {.reset = reset_spool, .append = append_to_spool, .read = read_spool}};
+    return (struct memory_spool){
+        .spool = {.truncate = truncate_spool, .append = append_to_spool, .read = read_spool, .move = move_in_spool}};
 }
 
 /* ---------------------------------------------------------------- the driver of backups */

@@ -29,14 +29,16 @@ static void check_record(struct slice bytes)
     struct export_record again;
     if (!export_record_get(bytes, &record) || (record.kind == EXPORT_HEADER && record.header.version != EXPORT_VERSION))
         return;
-    const size_t room_bytes = EXPORT_FIELDS_BYTES_MAX + record.value.bytes;
+    const size_t room_bytes = EXPORT_FIELDS_BYTES_MAX + record.value.bytes + EXPORT_TAIL_BYTES_MAX;
     struct bytes_writer writer = bytes_writer_on(malloc(room_bytes), room_bytes);
     CHECK(writer.at != NULL);
     export_record_put(&writer, &record);
     bytes_put_raw(&writer, record.value.at, record.value.bytes);
+    export_record_put_tail(&writer, &record);
     CHECK(!writer.failed && export_record_get(slice_borrow(writer.at, writer.used_bytes), &again));
     CHECK(again.kind == record.kind && again.flags == record.flags && tag_equal(again.tag, record.tag));
     CHECK(slice_equal(again.key, record.key) && slice_equal(again.value, record.value));
+    CHECK(again.size.bytes == record.size.bytes && again.header.origin.id == record.header.origin.id);
     CHECK(unit_key(&record).bytes <= record.key.bytes);
     free(writer.at);
 }

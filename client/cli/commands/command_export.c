@@ -32,6 +32,8 @@ enum exit_code cli_fail_export(const struct call *call, const struct areg_backup
 {
     if (error == AREG_ECORRUPT && report->missing_shard_count > 0)
         return call_fail(call, EXIT_CODE_STOPPED, "%s. For their recovery, see: areg-reconfig status", report->detail);
+    if (error == AREG_ECORRUPT && report->unreadable_count == 0)
+        return call_fail(call, EXIT_CODE_STOPPED, "%s", report->detail);
     if (error == AREG_ECORRUPT)
         return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, as an admin, run: areg-reconfig scrub",
                          report->detail);
@@ -39,6 +41,8 @@ enum exit_code cli_fail_export(const struct call *call, const struct areg_backup
     if (error == AREG_EUNAVAIL)
         remedy = ". If hosts stay down, see \"areg-reconfig status\", or save the other shards with \"areg export "
                  "--partial\"";
+    if (error == AREG_ESTALE)
+        remedy = ". To save the keys without an instant, add --partial";
     if (!path)
         return call_fail_error(call, error, "%s; the output is incomplete%s", report->detail, remedy);
     return call_fail_error(call, error, "%s; %s was not replaced%s%s", report->detail, path,
@@ -64,7 +68,7 @@ static enum exit_code run_export(struct call *call)
         {"output", 'o', FLAG_TEXT, &output, "FILE", "write to FILE (default: -, which is stdout)", 0, 0},
         {"since", 0, FLAG_TEXT, &since, "FILE", "export only what differs from this earlier export", 0, 0},
         {"consistent", 0, FLAG_SWITCH, &is_consistent, NULL, "export each transactional pool as of one instant", 0, 0},
-        {"partial", 0, FLAG_SWITCH, &is_partial, NULL, "go on past shards without a quorum, and exit with 12", 0, 0},
+        {"partial", 0, FLAG_SWITCH, &is_partial, NULL, "go on without a quorum or an instant, and exit with 12", 0, 0},
         {0}};
     enum exit_code code;
     struct areg_client *client;

@@ -1,5 +1,7 @@
 #include "client/lib/backup/spool.h"
 
+#include "core/minmax.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -34,26 +36,21 @@ static bool open_file(struct file_spool *file)
     return (file->fd >= 0 && unlink(name) == 0) || fail(file, "create");
 }
 
-static bool reset(struct spool *spool)
+static bool write_at(struct file_spool *file, uint64_t offset, const uint8_t *at, size_t bytes)
 {
-    struct file_spool *file = (struct file_spool *)spool;
-    file->written_bytes = file->used_bytes = 0;
-    file->buffer = file->buffer ? file->buffer : malloc(BUFFER_BYTES);
-    if (!file->buffer)
-        return backup_fail_memory(&file->output->owner->backup);
-    return file->fd < 0 ? open_file(file) : ftruncate(file->fd, 0) == 0 || fail(file, "write");
+    for (size_t done_bytes = 0; done_bytes < bytes;) {
+        const ssize_t more_bytes = pwrite(file->fd, at + done_bytes, bytes - done_bytes, (off_t)(offset + done_bytes));
+        if (more_bytes < 0 && errno != EINTR)
+            return fail(file, "write");
+        done_bytes += more_bytes > 0 ? (size_t)more_bytes : 0;
+    }
+    return true;
 }
 
 static bool write_all(struct file_spool *file, const uint8_t *at, size_t bytes)
 {
-    for (size_t done_bytes = 0; done_bytes < bytes;) {
-        const ssize_t more_bytes = pwrite(file->fd, at + done_bytes, bytes - done_bytes, (off_t)file->written_bytes);
-        if (more_bytes < 0 && errno != EINTR)
-            return fail(file, "write");
-        done_bytes += more_bytes > 0 ? (size_t)more_bytes : 0;
-        file->written_bytes += more_bytes > 0 ? (size_t)more_bytes : 0;
-    }
-    return true;
+    file->written_bytes += bytes;
+    return write_at(file, file->written_bytes - bytes, at, bytes);
 }
 
 static bool flush(struct file_spool *file)
@@ -91,10 +88,35 @@ static bool read_at(struct spool *spool, uint64_t offset, uint8_t *to, size_t by
     return true;
 }
 
+static bool truncate_to(struct spool *spool, uint64_t bytes)
+{
+    struct file_spool *file = (struct file_spool *)spool;
+    file->written_bytes = u64_min(file->written_bytes, bytes);
+    file->used_bytes = bytes - file->written_bytes;
+    file->buffer = file->buffer ? file->buffer : malloc(BUFFER_BYTES);
+    if (!file->buffer)
+        return backup_fail_memory(&file->output->owner->backup);
+    return file->fd < 0 ? open_file(file) : ftruncate(file->fd, (off_t)file->written_bytes) == 0 || fail(file, "write");
+}
+
+/* A read empties the buffer first. */
+static bool move(struct spool *spool, struct spool_part part, uint64_t to_offset)
+{
+    struct file_spool *file = (struct file_spool *)spool;
+    for (uint64_t done_bytes = 0; done_bytes < part.bytes; done_bytes += BUFFER_BYTES) {
+        const size_t bytes = u64_min(part.bytes - done_bytes, BUFFER_BYTES);
+        if (!read_at(spool, part.offset + done_bytes, file->buffer, bytes) ||
+            !write_at(file, to_offset + done_bytes, file->buffer, bytes))
+            return false;
+    }
+    return true;
+}
+
 void file_spool_init(struct file_spool *file, const struct file_sink *output)
 {
-    *file =
-        (struct file_spool){.spool = {.reset = reset, .append = append, .read = read_at}, .output = output, .fd = -1};
+    *file = (struct file_spool){.spool = {.truncate = truncate_to, .append = append, .read = read_at, .move = move},
+                                .output = output,
+                                .fd = -1};
 }
 
 void file_spool_close(struct file_spool *file)

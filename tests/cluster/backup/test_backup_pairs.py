@@ -189,9 +189,9 @@ class Records(Case):
     def test_a_later_format_is_refused_and_unknown_flags_and_fields_are_ignored(self):
         later = write_export(self.dir / "later", [["areg-export", 2, "other fields"], ["end"]])
         self.assertIn(b"has format 2", self.run_areg(self.plain, 8, "import", later).stderr)
-        header = ["areg-export", 1, self.prefix, 0, 0, None, 0, 0, 0, 1 << 20, b"", "more"]
+        header = ["areg-export", 1, self.prefix, 0, 0, None, 0, 0, 0, 1 << 20, b"", ["c", 1, [1], 0, "more"], "more"]
         value = ["put", self.a, [5000, 1], 1 << 20, None, b"1", None, None, "more"]
-        file = write_export(self.dir / "file", [header, value, ["end", 0, "more"]])
+        file = write_export(self.dir / "file", [header, value, ["end", 0, 0, 1 << 20, "more"]])
         (client := self.connect(self.plain)).import_from(file)
         self.assertGreater(client.stat(self.a).tag.z, 5000)
 
@@ -428,7 +428,10 @@ class Commands(Case):
         counts = {"values": 1, "value_bytes": 5, "deleted": 2, "unchanged": 3, "file_bytes": second.stat().st_size}
         zeros = dict.fromkeys(["kept", "resumed", "plain", "unreadable", "damaged", "skipped"], 0)
         zeros |= {"consistent": False, "has_setup": False, "missing_shards": 0, "pause_ms": 0}
+        zeros |= {"missing_instants": 0, "half_restored": False}
         ids = {"id": f"{areg.check_export(second).id:016x}", "since": since, "begin_ms": document["begin_ms"]}
+        status = self.plain.status()["s1"]["status"]
+        ids |= {"cluster": status["cluster"], "cluster_id": status["genesis"][:16]}
         self.assertEqual(document, {"v": 1, "problems": [], "error": None} | ids | counts | zeros)
         checked = self.run_areg(self.plain, 0, "import", "--check", second, "--json")
         self.assertEqual(json.loads(checked.stdout), document)

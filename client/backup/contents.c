@@ -1,0 +1,165 @@
+#include "client/backup/contents.h"
+
+#include "client/backup/logs.h"
+#include "client/backup/setup.h"
+#include "client/call/object/stored.h"
+#include "core/key.h"
+#include "core/text/append.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+_Static_assert(sizeof((struct areg_backup_report *)0)->pools == POOL_COUNT_MAX * sizeof(struct areg_export_pool),
+               "a report has room for all pools");
+
+void contents_note_header(const struct reader *reader)
+{
+    struct areg_backup_report *report = &reader->backup->report;
+    report->id = reader->id;
+    report->flags = reader->report_flags;
+    report->since_id = reader->header.since_id;
+    report->begin_ms = reader->header.begin_ms;
+    report->total_bytes = reader->source->size_bytes;
+    report->prefix_bytes = reader->prefix.bytes;
+    memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
+    snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
+    for (unsigned i = 0; i < reader->pool_count; i++)
+        text_append(report->named_pools, sizeof report->named_pools, "%s%s", i > 0 ? " " : "", reader->pools[i].name);
+    export_report_origin(report, &reader->header.origin);
+}
+
+void contents_note_record(const struct reader *reader)
+{
+    const struct export_record *record = &reader->record;
+    backup_count(reader->backup, record);
+    if (record->kind != EXPORT_LOST)
+        return;
+    struct areg_problem problem =
+        problem_of_key(AREG_PROBLEM_UNREADABLE, shown_key(record->key, record->flags & EXPORT_OBJECTS));
+    problem.pool = record->pool.name;
+    backup_problem(reader->backup, problem, "the export could not read it, so the file has no value for it");
+}
+
+void contents_note_end(const struct reader *reader)
+{
+    struct backup *backup = reader->backup;
+    const struct export_end *end = &reader->end;
+    backup->report.missing_shard_count = end->missing_shard_count;
+    backup->report.missing_instant_count = end->missing_instant_count;
+    if (end->missing_shard_count > 0)
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_SHARD},
+                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum",
+                       end->missing_shard_count, end->missing_shard_count > 1 ? "s" : "");
+    if (end->missing_instant_count > 0) {
+        backup->report.flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_NO_INSTANT},
+                       "this export has found no instant for %" PRIu64 " pool%s, so it may hold half of a transaction",
+                       end->missing_instant_count, end->missing_instant_count > 1 ? "s" : "");
+    }
+    if (end->flags & EXPORT_HALF_RESTORED) {
+        backup->report.flags |= AREG_EXPORT_HALF_RESTORED;
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
+                       "this export was made during an unfinished restore or import, so it may lack data");
+    }
+}
+
+uint64_t contents_data_bytes(struct slice value, uint32_t flags)
+{
+    __attribute__((cleanup(name_fini))) struct object_name name = {0};
+    return (flags & EXPORT_OBJECTS) && name_decode(value, &name) == AREG_OK ? name.manifest.bytes : value.bytes;
+}
+
+/* ---------------------------------------------------------------- pools */
+
+/* NULL: the file has more pools than a cluster can have. */
+static struct areg_export_pool *take_pool(struct areg_backup_report *report, const char *name)
+{
+    for (size_t i = 0; i < report->pool_count; i++)
+        if (strcmp(report->pools[i].name, name) == 0)
+            return &report->pools[i];
+    if (report->pool_count == POOL_COUNT_MAX)
+        return NULL;
+    struct areg_export_pool *pool = &report->pools[report->pool_count++];
+    snprintf(pool->name, sizeof pool->name, "%s", name);
+    return pool;
+}
+
+static void add_pools(const struct reader *reader, const struct cluster_setup *setup)
+{
+    struct areg_backup_report *report = &reader->backup->report;
+    if (setup->pool_count == 0 && !reader_is_of_one_new_pool(reader))
+        take_pool(report, "");
+    for (unsigned i = 0; i < setup->pool_count; i++)
+        if (setup->pools[i].shard_first == 0)
+            take_pool(report, setup->pools[i].name);
+    for (unsigned i = 0; i < reader->pool_count; i++)
+        if (!reader->pools[i].is_deleted)
+            take_pool(report, reader->pools[i].name);
+}
+
+/* Records do not name the pools of the cluster file. There, the longest prefix decides. */
+static const char *pool_of(const struct export_record *record, const struct cluster_setup *setup)
+{
+    const struct pool *best = NULL;
+    for (const struct pool *pool = setup->pools; pool < setup->pools + setup->pool_count; pool++)
+        if (!record->pool.name[0] && pool->shard_first == 0 &&
+            key_has_prefix(record->key, slice_borrow(pool->prefix, strlen(pool->prefix))) &&
+            (!best || strlen(pool->prefix) > strlen(best->prefix)))
+            best = pool;
+    return best ? best->name : record->pool.name;
+}
+
+static void count_key(struct areg_export_pool *pool, const struct export_record *record, uint64_t value_bytes)
+{
+    pool->lost_count += record->kind == EXPORT_LOST;
+    pool->key_count += record->kind != EXPORT_LOST;
+    if (record->flags & EXPORT_IN_LOG)
+        return;
+    if (record->kind == EXPORT_SAME)
+        value_bytes = record->size.is_known ? record->size.bytes : UINT64_MAX;
+    if (__builtin_add_overflow(pool->value_bytes, value_bytes, &pool->value_bytes))
+        pool->value_bytes = UINT64_MAX;
+}
+
+/* ---------------------------------------------------------------- checking */
+
+static void check_key(const struct reader *reader, const struct cluster_setup *setup, areg_export_entry_fn *each)
+{
+    static const char *const states[] = {
+        [EXPORT_PUT] = "value", [EXPORT_DEL] = "deleted", [EXPORT_SAME] = "unchanged", [EXPORT_LOST] = "lost"};
+    const struct export_record *record = &reader->record;
+    const struct slice key = shown_key(record->key, record->flags & EXPORT_OBJECTS);
+    /* A tombstone can be unchanged, too. It had no value in the earlier export. */
+    const enum export_kind kind = record->kind == EXPORT_SAME && !record->base.is_known ? EXPORT_DEL : record->kind;
+    const struct areg_export_entry entry = {.pool = record->pool.name,
+                                            .key = key.at,
+                                            .key_bytes = key.bytes,
+                                            .state = states[kind],
+                                            .value_bytes = contents_data_bytes(record->value, record->flags),
+                                            .ttl_ms = record->ttl_ms,
+                                            .tag = {record->tag.z, record->tag.w}};
+    struct areg_export_pool *pool =
+        kind == EXPORT_DEL || record->ttl_ms > 0 ? NULL : take_pool(&reader->backup->report, pool_of(record, setup));
+    if (pool)
+        count_key(pool, record, entry.value_bytes);
+    if (each)
+        each(&entry, reader->backup->arg);
+}
+
+void contents_check(struct reader *reader, areg_export_entry_fn *each)
+{
+    const struct export_record *record = &reader->record;
+    __attribute__((cleanup(setup_fini))) struct cluster_setup setup = {0};
+    const enum areg_error error = reader->setup.bytes > 0 ? setup_decode(reader->setup, &setup) : AREG_OK;
+    if (error == AREG_ENOMEM)
+        backup_fail_memory(reader->backup);
+    if (error)
+        setup.pool_count = 0;
+    for (add_pools(reader, &setup); reader->has_more; reader_advance(reader)) {
+        contents_note_record(reader);
+        /* Pieces and the inner registers of logs are no keys for users. */
+        if (record->kind != EXPORT_PIECE && unit_key(record).bytes == record->key.bytes)
+            check_key(reader, &setup, each);
+    }
+}
