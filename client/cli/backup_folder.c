@@ -1,9 +1,11 @@
 #include "client/cli/backup_folder.h"
 
 #include "core/array.h"
+#include "core/cli/file.h"
 #include "core/minmax.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,24 +13,41 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #define FULL_SUFFIX "-full.areg"
+#define PARTIAL_SUFFIX "-partial.areg" /* a full export that lacks something */
 #define INCREMENTAL_SUFFIX "-incremental.areg"
 #define NUMBER_AND_TIME "[0-9]*[0-9]-[0-9]*T[0-9]*Z"
+#define INDEX_NAME ".index"
+
+enum { LINE_BYTES = NAME_MAX + 2 };
+
+/* ---------------------------------------------------------------- names */
 
 static const char *name_of(const char *path)
 {
     return strrchr(path, '/') + 1;
 }
 
+static bool is_complete_full(const char *name)
+{
+    return fnmatch(NUMBER_AND_TIME FULL_SUFFIX, name, FNM_PATHNAME) == 0;
+}
+
 static bool is_full(const char *name)
 {
-    return fnmatch(NUMBER_AND_TIME FULL_SUFFIX, name, 0) == 0;
+    return is_complete_full(name) || fnmatch(NUMBER_AND_TIME PARTIAL_SUFFIX, name, FNM_PATHNAME) == 0;
+}
+
+static bool is_export_name(const char *name)
+{
+    return is_full(name) || fnmatch(NUMBER_AND_TIME INCREMENTAL_SUFFIX, name, FNM_PATHNAME) == 0;
 }
 
 static int is_export(const struct dirent *entry)
 {
-    return is_full(entry->d_name) || fnmatch(NUMBER_AND_TIME INCREMENTAL_SUFFIX, entry->d_name, 0) == 0;
+    return is_export_name(entry->d_name);
 }
 
 /* Numbers order the files, because a clock may go back. */
@@ -50,13 +69,82 @@ static enum areg_error add(struct backup_files *files, char *path, char why[WHY_
     return AREG_OK;
 }
 
+/* ---------------------------------------------------------------- the index */
+
+/* Each line is the name of a file, or "pool KEYS BYTES NAME". */
+static const char *index_path(const char *folder, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/" INDEX_NAME, folder);
+    return path;
+}
+
+/* A line without its end was cut. */
+static bool read_line(FILE *file, char line[LINE_BYTES])
+{
+    char *end = fgets(line, LINE_BYTES, file) ? strchr(line, '\n') : NULL;
+    if (end)
+        *end = 0;
+    return end != NULL;
+}
+
+bool backup_index_read(const char *folder, struct pool_peaks *peaks)
+{
+    char path[PATH_MAX];
+    char line[LINE_BYTES];
+    FILE *file = fopen(index_path(folder, path), "re");
+    if (!file)
+        return false;
+    while (peaks->count < POOL_COUNT_MAX && read_line(file, line)) {
+        struct areg_export_pool *peak = &peaks->pools[peaks->count];
+        char *rest = line + strlen("pool ");
+        if (strncmp(line, "pool ", strlen("pool ")) != 0)
+            continue;
+        peak->key_count = strtoull(rest, &rest, 10);
+        peak->value_bytes = strtoull(rest, &rest, 10);
+        peaks->count += *rest == ' ' && snprintf(peak->name, sizeof peak->name, "%s", rest + 1) <= POOL_NAME_BYTES_MAX;
+    }
+    fclose(file);
+    return true;
+}
+
+enum areg_error backup_index_write(const char *folder, const struct backup_files *files, const struct pool_peaks *peaks,
+                                   char why[WHY_TEXT_BYTES])
+{
+    char path[PATH_MAX];
+    FILE *file = file_replace_begin(index_path(folder, path));
+    for (const struct areg_export_pool *peak = peaks->pools; file && peak < peaks->pools + peaks->count; peak++)
+        fprintf(file, "pool %" PRIu64 " %" PRIu64 " %s\n", peak->key_count, peak->value_bytes, peak->name);
+    for (size_t i = 0; file && i < files->count; i++)
+        fprintf(file, "%s\n", name_of(files->paths[i]));
+    return file_replace_end(file, path, why);
+}
+
+/* A folder may be writable without being readable. */
+static enum areg_error add_indexed(struct backup_files *files, const char *folder, char why[WHY_TEXT_BYTES])
+{
+    char path[PATH_MAX];
+    char line[LINE_BYTES];
+    FILE *file = fopen(index_path(folder, path), "re");
+    if (!file)
+        return errno == ENOENT ? AREG_OK : why_fail_io(why, "cannot read", folder);
+    enum areg_error error = AREG_OK;
+    while (!error && read_line(file, line))
+        if (is_export_name(line) && snprintf(path, sizeof path, "%s/%s", folder, line) < PATH_MAX &&
+            access(path, F_OK) == 0)
+            error = add(files, strdup(path), why);
+    fclose(file);
+    return error;
+}
+
+/* ---------------------------------------------------------------- the files */
+
 enum areg_error backup_files_of_folder(struct backup_files *files, const char *folder, char why[WHY_TEXT_BYTES])
 {
     struct dirent **entries;
     *files = (struct backup_files){0};
     const int count = scandir(folder, &entries, is_export, compare_numbers);
     if (count < 0)
-        return why_fail_io(why, "cannot read", folder);
+        return errno == EACCES ? add_indexed(files, folder, why) : why_fail_io(why, "cannot read", folder);
     enum areg_error error = AREG_OK;
     for (int i = 0; i < count; i++) {
         char *path;
@@ -66,6 +154,27 @@ enum areg_error backup_files_of_folder(struct backup_files *files, const char *f
     }
     free((void *)entries);
     return error;
+}
+
+static void keep_newest_chain(struct backup_files *files)
+{
+    size_t begin = 0;
+    for (size_t i = 1; i < files->count; i++)
+        if (is_complete_full(name_of(files->paths[i])) ||
+            (backup_files_is_full(files, i) && !is_complete_full(name_of(files->paths[begin]))))
+            begin = i;
+    size_t end = begin + 1;
+    while (end < files->count && !backup_files_is_full(files, end))
+        end++;
+    if (end < files->count)
+        snprintf(files->warning, sizeof files->warning,
+                 "%s begins a newer chain, which is left out because it is partial; to use it, name its files",
+                 files->paths[end]);
+    for (size_t i = 0; i < files->count; i++)
+        if (i < begin || i >= end)
+            free(files->paths[i]);
+    files->count = end - begin;
+    memmove((void *)files->paths, (void *)(files->paths + begin), files->count * sizeof *files->paths);
 }
 
 enum areg_error backup_files_of_words(struct backup_files *files, const char *const *words, unsigned word_count,
@@ -87,11 +196,7 @@ enum areg_error backup_files_of_words(struct backup_files *files, const char *co
     files->folder = fopen(words[0], "re");
     if (files->folder)
         (void)flock(fileno(files->folder), LOCK_SH | LOCK_NB); /* A backup that runs already adds only whole files. */
-    const size_t begin = backup_files_chain_begin(files, 1);
-    for (size_t i = 0; i < begin; i++)
-        free(files->paths[i]);
-    files->count -= begin;
-    memmove((void *)files->paths, (void *)(files->paths + begin), files->count * sizeof *files->paths);
+    keep_newest_chain(files);
     return AREG_OK;
 }
 
@@ -105,17 +210,21 @@ void backup_files_fini(struct backup_files *files)
     *files = (struct backup_files){0};
 }
 
-size_t backup_files_chain_begin(const struct backup_files *files, uint64_t chain_count)
+bool backup_files_is_full(const struct backup_files *files, size_t position)
 {
-    size_t position = files->count;
-    while (position > 0 && chain_count > 0)
-        chain_count -= is_full(name_of(files->paths[--position]));
-    return position;
+    return is_full(name_of(files->paths[position]));
 }
 
-void backup_files_next_path(const struct backup_files *files, const char *folder,
-                            const struct areg_backup_report *report, char path[PATH_MAX])
+bool backup_is_partial(const struct areg_backup_report *report)
 {
+    return report->missing_shard_count > 0 || report->missing_instant_count > 0 || report->unreadable_count > 0;
+}
+
+enum areg_error backup_files_add_next(struct backup_files *files, const char *folder,
+                                      const struct areg_backup_report *report, char why[WHY_TEXT_BYTES])
+{
+    char path[PATH_MAX];
+    const char *full_suffix = backup_is_partial(report) ? PARTIAL_SUFFIX : FULL_SUFFIX;
     const uint64_t last = files->count > 0 ? strtoull(name_of(files->paths[files->count - 1]), NULL, 10) : 0;
     const time_t begin_s = (time_t)(report->begin_ms / 1000);
     struct tm begin = {0};
@@ -123,5 +232,6 @@ void backup_files_next_path(const struct backup_files *files, const char *folder
     gmtime_r(&begin_s, &begin);
     strftime(time_text, sizeof time_text, "%Y%m%dT%H%M%SZ", &begin);
     snprintf(path, PATH_MAX, "%s/%06" PRIu64 "-%s%s", folder, last + 1, time_text,
-             report->since_id ? INCREMENTAL_SUFFIX : FULL_SUFFIX);
+             report->since_id ? INCREMENTAL_SUFFIX : full_suffix);
+    return add(files, strdup(path), why);
 }

@@ -68,12 +68,14 @@ class Nightly(unittest.TestCase):
         faults += ["none"] * (NIGHT_COUNT - 1 - len(faults))
         self.choices.shuffle(faults)
         values: dict[bytes, bytes] = {}
+        rotten = []
         for night, fault in enumerate(["none", *faults]):
             values |= {b"%d" % self.choices.randrange(30): self.choices.randbytes(2000) for _ in range(5)}
             exports.put_all(self.client, {b"live/" + key: value for key, value in values.items()})
             del self.client[b"live/" + values.popitem()[0]]
             if fault == "rot":
-                with open(max(self.folder.glob("0*.areg")), "r+b") as file:
+                rotten.append(max(self.folder.glob("0*.areg")))
+                with open(rotten[-1], "r+b") as file:
                     file.truncate(file.seek(0, os.SEEK_END) - 1)
             before = self.metrics.stat().st_ino if night else 0
             if self.back_up(fault):
@@ -84,8 +86,9 @@ class Nightly(unittest.TestCase):
             copy = exports.content(self.client, prefix)
             self.assertTrue({key[len(prefix):]: value for key, value in copy.items()} == saved, night)
             must(self.cluster.areg("del", "--prefix", prefix.decode(), "--yes"))
-            self.assertLessEqual(len(list(self.folder.glob("*-full.areg"))), KEEP_COUNT)
-        self.assertEqual(len(list(self.folder.glob("*-full.areg"))), KEEP_COUNT)
+            chain_count = len(set(self.folder.glob("*-full.areg")) - set(rotten))
+            self.assertLessEqual(chain_count, KEEP_COUNT)
+        self.assertEqual(chain_count, KEEP_COUNT)
 
     def assert_alert(self, values: str, hour: int, is_firing: bool) -> None:
         name = self.metrics.read_text().split()[-2]

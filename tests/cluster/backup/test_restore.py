@@ -88,7 +88,7 @@ class AllDisksLost(unittest.TestCase):
         must(shop.areg("log", "append", "--pool", "orders", "log", "second"))
         for mistake in shop.areg("backup", folder, "--pool", "orders"), thief.areg("backup", folder):
             self.assertIn(mistake.returncode, (REFUSED, DENIED), mistake)
-        must(site.areg("backup", folder, "--consistent"))
+        must(site.areg("backup", folder, "--consistent", "--force"))
         secrets = [path.read_bytes().split(b'secret = "')[1][:64] for path in site.dir.rglob("*.secret")]
         exported = b"".join(path.read_bytes() for path in folder.iterdir())
         self.assertFalse([text for text in secrets if text in exported or bytes.fromhex(text.decode()) in exported])
