@@ -32,6 +32,8 @@ spec:
           args: [sleep, infinity]
           env:
             - {name: AREG_SEEDS, value: /etc/areg/client.conf}
+            # For the temporary file of a consistent export.
+            - {name: TMPDIR, value: /var/lib/areg}
           volumeMounts:
             - {name: settings, mountPath: /etc/areg, readOnly: true}
             - {name: home, mountPath: /var/lib/areg}
