@@ -6,13 +6,8 @@
 static void add_fragment(struct held_tag *held, struct store_txn *txn, const struct stored_entry *fragment,
                          struct voters positions)
 {
-    if (store_fragment_verify(txn, fragment) == AREG_OK) {
-        held->intact = voters_union(held->intact, positions);
-        return;
-    }
-    held->rotten = voters_union(held->rotten, positions);
-    if (fragment->entry.flags & ENTRY_DAMAGED)
-        held->marked = voters_union(held->marked, positions);
+    struct voters *set = store_fragment_verify(txn, fragment) == AREG_OK ? &held->intact : &held->rotten;
+    *set = voters_union(*set, positions);
 }
 
 struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned member_index, struct slice key)
@@ -34,6 +29,8 @@ struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned 
         for (const struct stored_entry *row = found.handoffs; row < found.handoffs + found.handoff_count; row++)
             if (tag_equal(row->entry.tag, entry->tag))
                 add_fragment(held, txn, row, row->handoffs);
+        if (entry->flags & ENTRY_DAMAGED)
+            held->marked = held->rotten;
     }
     store_abort(txn);
     return tags;

@@ -42,7 +42,7 @@
  *   disaster.c      faults beyond the fault model
  *   admin.c         the admin who recovers from them
  *   commands.c      the real commands that this admin runs, and the check of their results
- *   losses.c        what such faults may cost
+ *   losses.c        what such faults may cost; fates.c knows which keys a rescue gives up
  *   tolerance.c     runs that check the tolerance which `status` reports; audit.c compares it with the disks
  *   untracked.c     the registers of calls and backups, as a disaster finds them on the disks
  *

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-void broken(struct sim *sim, const char *name, const char *format, ...)
+void broken_for(struct sim *sim, uint32_t key_index, const char *name, const char *format, ...)
 {
-    if (sim->is_broken || losses_excuse(sim, name))
+    if (sim->is_broken || losses_excuse(sim, name, key_index))
         return;
     va_list arguments;
     sim->is_broken = true;
@@ -163,8 +163,9 @@ struct register_place {
 
 static void accuse(struct sim *sim, const char *name, const char *what, struct register_place place, struct tag tag)
 {
-    broken(sim, name, "host %s, c%u, %s: tag " TAG_FORMAT " %s", sim->hosts[place.host_index].id.text,
-           sim->configs[place.number]->config.index, sim->keys[place.key_index].text, TAG_ARGUMENTS(tag), what);
+    broken_for(sim, place.key_index, name, "host %s, c%u, %s: tag " TAG_FORMAT " %s",
+               sim->hosts[place.host_index].id.text, sim->configs[place.number]->config.index,
+               sim->keys[place.key_index].text, TAG_ARGUMENTS(tag), what);
 }
 
 static void watch_confirmed(struct sim *sim, struct register_place place, struct tag confirmed)
@@ -287,10 +288,10 @@ static void check_order(struct sim *sim, const struct sim_op *op)
     const int order = tag_compare(floors_resolve(sim, op, op->tag), op->floor);
     if (order > 0 || (order == 0 && !op_is_write(op->kind)))
         return;
-    broken(sim, op->is_decided ? "D3" : "I5",
-           "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
-           sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
-           TAG_ARGUMENTS(op->floor));
+    broken_for(sim, op->key_index, op->is_decided ? "D3" : "I5",
+               "%s: a %s ended with tag " TAG_FORMAT ", but tag " TAG_FORMAT " had completed before it began",
+               sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
+               TAG_ARGUMENTS(op->floor));
 }
 
 struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
@@ -370,12 +371,12 @@ static void check_quorum(struct sim *sim, const struct sim_op *op)
     }
     if (op->base_index < sequence->base && watch_has_arrived(sim, base, op->key_index, op->tag))
         return;
-    broken(sim, "I11",
-           "%s: a %s with tag " TAG_FORMAT
-           " completed without a quorum: %u hosts of c%u have the tag (smallest quorum: %u)",
-           sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
-           voters_count(watch_holders(sim, last, op->key_index, op->tag)), sequence->count - 1,
-           code_quorum(sim->configs[last]->config.code));
+    broken_for(sim, op->key_index, "I11",
+               "%s: a %s with tag " TAG_FORMAT
+               " completed without a quorum: %u hosts of c%u have the tag (smallest quorum: %u)",
+               sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
+               voters_count(watch_holders(sim, last, op->key_index, op->tag)), sequence->count - 1,
+               code_quorum(sim->configs[last]->config.code));
 }
 
 static void check_value(struct sim *sim, const struct sim_op *op)
@@ -409,9 +410,9 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
     if (op->is_decided)
         return;
     if (tag_compare(op->tag, *last) <= 0)
-        broken(sim, "turn",
-               "%s: a write has tag " TAG_FORMAT ", but an earlier write of the same client had tag " TAG_FORMAT,
-               sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag), TAG_ARGUMENTS(*last));
+        broken_for(sim, op->key_index, "turn",
+                   "%s: a write has tag " TAG_FORMAT ", but an earlier write of the same client had tag " TAG_FORMAT,
+                   sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag), TAG_ARGUMENTS(*last));
     *last = op->tag;
 }
 
@@ -456,7 +457,8 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         break;
     }
     if (!is_possible)
-        broken(sim, "outcome", "an operation ended with the unexpected error %s", error_name(op->error));
+        broken_for(sim, op->key_index, "outcome", "an operation ended with the unexpected error %s",
+                   error_name(op->error));
 }
 
 void watch_base(struct sim *sim, const struct sim_op *op)
@@ -466,14 +468,15 @@ void watch_base(struct sim *sim, const struct sim_op *op)
         return;
     const struct tag base = tag_is_zero(op->base) ? floors_last(sim, op) : op->base;
     if (op->error == AREG_OK && tag_compare(floors_resolve(sim, op, base), op->floor) < 0)
-        broken(sim, "base",
-               "%s: a conditional write succeeded with base " TAG_FORMAT ", but tag " TAG_FORMAT
-               " had completed before it began",
-               key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->floor));
+        broken_for(sim, op->key_index, "base",
+                   "%s: a conditional write succeeded with base " TAG_FORMAT ", but tag " TAG_FORMAT
+                   " had completed before it began",
+                   key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->floor));
     if (op->error == AREG_ESTALE &&
         (tag_equal(op->tag, op->base) || tag_compare(floors_resolve(sim, op, op->tag), op->floor) < 0))
-        broken(sim, "base", "%s: a conditional write with base " TAG_FORMAT " was wrongly refused with tag " TAG_FORMAT,
-               key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->tag));
+        broken_for(sim, op->key_index, "base",
+                   "%s: a conditional write with base " TAG_FORMAT " was wrongly refused with tag " TAG_FORMAT, key,
+                   TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->tag));
 }
 
 /* ---------------------------------------------------------------- completed operations */

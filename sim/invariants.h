@@ -39,8 +39,11 @@ struct names {
     size_t room; /* a power of two */
 };
 
-/** Record a failed check, which ends the run. Only the first failure is kept. */
-void broken(struct sim *sim, const char *name, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/** Record a failed check of a register, which ends the run unless a lapse excuses it. Only the first one is kept. */
+void broken_for(struct sim *sim, uint32_t key_index, const char *name, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/** The same for any other check, and for one that no lapse suspends. */
+#define broken(sim, ...) broken_for(sim, UINT32_MAX, __VA_ARGS__)
 /** Record the entry's tag and value, and check that the tag had no other value before (I6). */
 struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry *entry);
 /** Check that a client has the right cluster identity (I3). */

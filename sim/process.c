@@ -121,6 +121,7 @@ static void send_requests(struct sim *sim, uint32_t client_index)
         if (process_role(sim, client_index) == ROLE_AGENT)
             nemesis_meet_task(sim, agent_host(sim, client_index), &send.request);
         maps_sent(sim, &send.request);
+        fates_sent(sim, client_index, &send.request);
         decisions_sent(sim, client_index, &send.request);
         ledger_sent(sim, client_index, &send.request);
         if (!listings_loses(sim, client_index, client->peer_hosts[send.peer_index], &send.request))

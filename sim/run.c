@@ -241,6 +241,7 @@ static bool recover(struct sim *sim)
     watching_await(sim, 0);
     admin_bring_back(sim);
     if (sim->losses.lapse != LAPSE_NONE && !sim->is_broken) {
+        sim_check_history(sim);
         transactions_put_all(sim);
         write_all(sim);
         process_crash_all(sim, 0); /* The checks of lineages take each handle to be new. */
@@ -256,11 +257,14 @@ static bool recover(struct sim *sim)
 
 /* ---------------------------------------------------------------- the history */
 
-/* After a lapse, the history begins anew. Only an abandoned write of a plain pool can still take effect then. */
+/*
+ * After a lapse, the history begins anew for the keys that were not kept. Only an abandoned write of a plain pool can
+ * still take effect then.
+ */
 static struct history_op history_op_of(const struct sim *sim, uint32_t op_index, bool *is_wanted)
 {
     const struct history_op op = workload_history_op(&sim->ops[op_index], is_wanted);
-    if (op_index < sim->losses.first_op)
+    if (op_index < sim->losses.first_op && sim->losses.fates.of_keys[sim->ops[op_index].key_index] != FATE_KEPT)
         *is_wanted = *is_wanted && op.status == HISTORY_INFO && !sim->ops[sim->losses.first_op].is_decided;
     return op;
 }
@@ -277,22 +281,24 @@ void sim_print_history(const struct sim *sim)
     }
 }
 
-void sim_check_history(struct sim *sim)
+/* A renumbered value has two versions, so then only the values count. */
+static void check_history_of(struct sim *sim, enum fate fate)
 {
-    if (sim->losses.lapse != LAPSE_NONE)
-        return;
     struct atomicity *atomicity = atomicity_create();
     CHECK(atomicity != NULL);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         bool is_wanted;
-        const struct history_op op = history_op_of(sim, i, &is_wanted);
+        struct history_op op = history_op_of(sim, i, &is_wanted);
         const struct sim_key *key = &sim->keys[sim->ops[i].key_index];
-        if (is_wanted)
+        if (fate == FATE_RENUMBERED)
+            op.has_version = op.has_base = op.is_refused = false;
+        if (is_wanted && fate_of(sim, sim->ops[i].key_index) == fate)
             CHECK(atomicity_add(atomicity, &op, slice_borrow(key->text, key->text_bytes)) == AREG_OK);
     }
     static const char *const names[CHECKER_COUNT] = {[CHECKER_VERSIONS] = "versions", [CHECKER_VALUES] = "values"};
     struct verdict verdict;
-    CHECK(atomicity_check(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict) == AREG_OK);
+    CHECK(atomicity_check(atomicity, (fate == FATE_KEPT ? ATOMICITY_BY_VERSIONS : 0) | ATOMICITY_BY_VALUES, &verdict) ==
+          AREG_OK);
     for (unsigned i = 0; i < CHECKER_COUNT; i++) {
         const struct opinion *opinion = &verdict.opinions[i];
         if (opinion->violation.kind == VIOLATION_NONE)
@@ -303,6 +309,13 @@ void sim_check_history(struct sim *sim)
             timeline_print(sim->options.timeline, atomicity, &verdict, (enum checker)i, NULL);
     }
     atomicity_destroy(atomicity);
+}
+
+void sim_check_history(struct sim *sim)
+{
+    check_history_of(sim, FATE_KEPT);
+    if (sim->losses.lapse != LAPSE_NONE)
+        check_history_of(sim, FATE_RENUMBERED);
     transactions_check_history(sim);
 }
 

@@ -188,11 +188,11 @@ static void check_arrival(struct sim *sim, uint32_t number, uint32_t parts, cons
         if (!(parts >> part & 1) || tag_is_zero(completed))
             continue;
         if (!watch_has_arrived(sim, number, i, completed))
-            broken(sim, "I4",
-                   "%s %s, but the completed tag %llu.%llx of %s is on only %u of its hosts (smallest quorum: %u)",
-                   sequence_describe(sim, number).text, when, (unsigned long long)completed.z,
-                   (unsigned long long)completed.w, key->text, voters_count(watch_holders(sim, number, i, completed)),
-                   quorum);
+            broken_for(sim, i, "I4",
+                       "%s %s, but the completed tag %llu.%llx of %s is on only %u of its hosts (smallest quorum: %u)",
+                       sequence_describe(sim, number).text, when, (unsigned long long)completed.z,
+                       (unsigned long long)completed.w, key->text,
+                       voters_count(watch_holders(sim, number, i, completed)), quorum);
     }
 }
 

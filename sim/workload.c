@@ -266,8 +266,8 @@ static void check_listing(struct sim *sim, const struct sim_op *op, const struct
         const uint32_t i = sequence->keys[place];
         if (key_has_prefix(slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes), prefix) &&
             sim->keys[i].written_ns < op->start_ns && !sim->keys[i].was_deleted && !(listed[i / 64] >> i % 64 & 1))
-            broken(sim, "listing", "%s is missing from a listing, although it was written and never deleted",
-                   sim->keys[i].text);
+            broken_for(sim, i, "listing", "%s is missing from a listing, although it was written and never deleted",
+                       sim->keys[i].text);
     }
 }
 

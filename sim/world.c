@@ -583,6 +583,7 @@ void sim_destroy(struct sim *sim)
     for (uint32_t i = 0; i < sim->key_count; i++)
         free(sim->keys[i].chain.versions);
     maps_fini(&sim->maps);
+    fates_fini(&sim->losses.fates);
     names_fini(&sim->names);
     sequence_fini(sim);
     free(sim->links);

@@ -1,6 +1,7 @@
 #include "sim/disaster/losses.h"
 
 #include "core/lineage.h"
+#include "sim/fragments.h"
 #include "sim/inside.h"
 
 #include <string.h>
@@ -10,24 +11,27 @@
 
 /* ---------------------------------------------------------------- lapses */
 
-bool losses_excuse(const struct sim *sim, const char *name)
+static bool is_among(const char *name, const char *const *names)
 {
-    static const struct {
-        const char *name;
-        enum lapse from;
-    } checks[] = {
-        {"I4", LAPSE_VALUES},      {"I5", LAPSE_VALUES},      {"I7", LAPSE_VALUES},      {"I11", LAPSE_VALUES},
-        {"D1", LAPSE_VALUES},      {"D2", LAPSE_VALUES},      {"D3", LAPSE_VALUES},      {"turn", LAPSE_VALUES},
-        {"outcome", LAPSE_VALUES}, {"base", LAPSE_VALUES},    {"listing", LAPSE_VALUES}, {"I1", LAPSE_ALL},
-        {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},         {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
-        {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},         {"wanted", LAPSE_ALL},     {"E1", LAPSE_VALUES},
-        {"E2", LAPSE_VALUES},      {"renewal", LAPSE_VALUES}, {"X1", LAPSE_VALUES},      {"X2", LAPSE_VALUES},
-        {"X3", LAPSE_VALUES},      {"F1", LAPSE_VALUES},
-    };
-    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
-        if (strcmp(name, checks[i].name) == 0)
-            return sim->losses.lapse >= checks[i].from;
-    return false;
+    while (*names && strcmp(name, *names) != 0)
+        names++;
+    return *names != NULL;
+}
+
+bool losses_excuse(const struct sim *sim, const char *name, uint32_t key_index)
+{
+    static const char *const of_configurations[] = {"I1",      "I2", "I3", "I4",     "I9",      "I11",
+                                                    "pending", "P1", "P3", "wanted", "outcome", NULL};
+    static const char *const of_versions[] = {"D2", "X2", NULL};
+    static const char *const of_values[] = {"I4",   "I5",      "I7", "I11", "D1", "D3", "turn", "outcome",
+                                            "base", "listing", "E2", "X1",  "X3", "F1", NULL};
+    static const char *const of_untracked[] = {"outcome", "D1", NULL};
+    if (key_index == UINT32_MAX)
+        return (sim->losses.lapse == LAPSE_ALL && is_among(name, of_configurations)) ||
+               (fate_of(sim, key_index) == FATE_GIVEN_UP && is_among(name, of_untracked));
+    const enum fate fate = sim->losses.is_rewinding ? FATE_GIVEN_UP : fate_of(sim, key_index);
+    return (fate >= FATE_RENUMBERED && is_among(name, of_versions)) ||
+           (fate == FATE_GIVEN_UP && is_among(name, of_values));
 }
 
 /* Without its quorum, a configuration may also lack the fragments of a write that was under way. */
@@ -64,8 +68,7 @@ bool losses_shows_undone_change(const struct sim *sim, uint32_t host_index)
 static void begin_lapse(struct sim *sim, enum lapse lapse)
 {
     struct losses *losses = &sim->losses;
-    if (losses->lapse == LAPSE_NONE)
-        sim_check_history(sim);
+    sim_check_history(sim);
     for (uint32_t i = 0; i < sim->options.key_count && lapse == LAPSE_ALL && losses->lapse != LAPSE_ALL; i++)
         losses->remnants[i].forced = sim->keys[i].completed;
     losses->lapse = lapse > losses->lapse ? lapse : losses->lapse;
@@ -74,21 +77,17 @@ static void begin_lapse(struct sim *sim, enum lapse lapse)
 void losses_allow_restore(struct sim *sim)
 {
     begin_lapse(sim, LAPSE_ALL);
+    fates_give_up_all(sim);
 }
 
 void losses_allow_force(struct sim *sim)
 {
     begin_lapse(sim, LAPSE_VALUES);
+    fates_give_up_transactions(sim);
 }
 
-void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
+static void abandon_named(struct sim *sim, const struct rescue *rescue)
 {
-    sim->losses.has_struck = true;
-    if (rescue->on_lost != ON_LOST_KEEP)
-        begin_lapse(sim, LAPSE_VALUES);
-    if (!rescue->may_force)
-        return;
-    begin_lapse(sim, LAPSE_ALL);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         /* In a run, a host that is down for a moment may be named because it is empty. */
         const bool is_off = sim->options.has_disaster ? disaster_absent(sim) >> i & 1 : !host_is_up(sim, i);
@@ -97,7 +96,20 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
         if (is_off || heartbeats_is_fenced(sim, i))
             sim->losses.abandoned |= named;
     }
+    sim->losses.is_rewinding = true;
     sequence_rewind(sim);
+    sim->losses.is_rewinding = false;
+}
+
+void losses_allow_rescue(struct sim *sim, const struct sequence *sequence, const struct rescue *rescue)
+{
+    sim->losses.has_struck = true;
+    if (!rescue->may_force && rescue->on_lost == ON_LOST_KEEP)
+        return;
+    begin_lapse(sim, rescue->may_force ? LAPSE_ALL : LAPSE_VALUES);
+    if (rescue->may_force)
+        abandon_named(sim, rescue);
+    fates_allow_rescue(sim, sequence, rescue);
 }
 
 /* Force may also finish another admin's change, whose registers were moved without it. */
@@ -198,14 +210,15 @@ static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_ind
 static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view view, uint64_t absent)
 {
     struct remnant *remnant = &sim->losses.remnants[key_index];
+    const struct slice key = sim_key_name(sim, key_index);
     /* Nobody knows of rot before a scrub, so the admin may be told to empty a fenced copy with a needed fragment. */
-    if (sim->configs[view.current]->rotted.bits && code_hands_off(sim->configs[view.current]->config.code))
+    if (fragments_find_rot(sim, view.current, key).bits && code_hands_off(sim->configs[view.current]->config.code))
         absent |= sim->losses.set_back;
     struct finding finding = find_in(sim, view.current, key_index, absent);
     bool has_newer = !tag_equal(finding.newest, finding.kept);
     if (view.pending != CONFIG_NONE) {
         const struct finding moved = find_in(sim, view.pending, key_index, absent);
-        if (!tag_is_zero(moved.kept) || remnant->is_damaged || sim->configs[view.pending]->rotted.bits) {
+        if (!tag_is_zero(moved.kept) || remnant->is_damaged || fragments_find_rot(sim, view.pending, key).bits) {
             has_newer =
                 !tag_equal(moved.newest, moved.kept) || tag_compare(finding.newest_version, moved.kept_version) > 0;
             /* A read of a plain pool must hear the source, too, because a late write may be only there. */
@@ -397,13 +410,16 @@ void losses_end(struct sim *sim)
     sim->report->disasters.without_lapse = losses->lapse == LAPSE_NONE;
     if (losses->lapse == LAPSE_NONE || sim->is_broken)
         return;
-    losses->lapse = LAPSE_NONE;
     expiry_begin_anew(sim);
-    transactions_begin_anew(sim);
+    losses->lapse = LAPSE_NONE;
+    if (losses->fates.of_transactions != FATE_KEPT)
+        transactions_begin_anew(sim);
     losses->first_op = sim->op_count - sim->options.key_count;
     for (uint32_t i = 0; i < sim->options.key_count; i++) {
         struct sim_op *put = &sim->ops[losses->first_op + i];
         struct sim_key *key = &sim->keys[i];
+        if (losses->fates.of_keys[i] == FATE_KEPT)
+            continue;
         key->completed = put->tag;
         key->written_ns = put->end_ns;
         key->was_deleted = false;

@@ -2,12 +2,14 @@
  * What a disaster may cost, and the checks that nothing else is lost (docs/research/simulator.md, "Disasters").
  *
  * All invariants hold through a disaster and its rescue, until the admin gives up guarantees: by a restore, by --force
- * or by --on-lost. That begins a `lapse`, in which some checks are suspended. It ends when the cluster is healthy.
+ * or by --on-lost. That begins a `lapse`, in which some checks are suspended for some keys (fates.h). It ends when the
+ * cluster is healthy.
  */
 #ifndef SIM_DISASTER_LOSSES_H
 #define SIM_DISASTER_LOSSES_H
 
 #include "core/rescue.h"
+#include "sim/disaster/fates.h"
 #include "sim/sim.h"
 
 struct sim;
@@ -16,7 +18,7 @@ struct sim_op;
 
 enum lapse {
     LAPSE_NONE,
-    LAPSE_VALUES, /* registers may go back */
+    LAPSE_VALUES, /* the registers that are given up may go back */
     LAPSE_ALL,    /* so may configurations */
 };
 
@@ -45,7 +47,9 @@ struct losses {
     bool has_struck; /* until the cluster is healthy again */
     uint64_t struck_ns;
     enum lapse lapse;
-    uint32_t first_op;  /* the history begins anew with this operation */
+    struct fates fates;
+    bool is_rewinding;  /* the checks see all disks anew, and so see old events again */
+    uint32_t first_op;  /* the history of the keys that were not kept begins anew with this operation */
     uint64_t abandoned; /* left behind by a forced rescue, or by going back to kept data; their disks are not checked */
     uint64_t named;     /* by a forced rescue, which may fence them */
     uint64_t restored;  /* hosts that got a copy back */
@@ -57,8 +61,8 @@ struct losses {
     struct fenced_request fenced[SIM_KEY_MAX];
 };
 
-/** Whether a failure of the check with this name is expected now. */
-bool losses_excuse(const struct sim *sim, const char *name);
+/** Whether a failure of the check with this name is expected now. `key_index` is UINT32_MAX if it has no key. */
+bool losses_excuse(const struct sim *sim, const char *name, uint32_t key_index);
 /** Whether the run contains a reason why an operation on this register ends with AREG_ECORRUPT. */
 bool losses_may_be_lost(const struct sim *sim, uint32_t key_index);
 bool losses_is_abandoned(const struct sim *sim, uint32_t host_index);
@@ -69,8 +73,8 @@ bool losses_shows_undone_change(const struct sim *sim, uint32_t host_index);
 void losses_allow_restore(struct sim *sim);
 /** An admin is about to delete a key of transactions with --force. */
 void losses_allow_force(struct sim *sim);
-/** An admin begins this rescue. */
-void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
+/** An admin begins this rescue of a shard. */
+void losses_allow_rescue(struct sim *sim, const struct sequence *sequence, const struct rescue *rescue);
 
 /** A reconfiguration has ended. */
 void losses_watch_change(struct sim *sim, const struct sim_change *change);

@@ -26,7 +26,8 @@ static struct tag_facts *facts_of(const struct sim *sim, uint32_t key_index, str
 
 static void accuse(struct sim *sim, const char *name, uint32_t key_index, struct tag version, const char *what)
 {
-    broken(sim, name, "%s: version " TAG_FORMAT " %s", sim->keys[key_index].text, TAG_ARGUMENTS(version), what);
+    broken_for(sim, key_index, name, "%s: version " TAG_FORMAT " %s", sim->keys[key_index].text, TAG_ARGUMENTS(version),
+               what);
 }
 
 static bool is_same_handle(const struct sim_op *a, const struct sim_op *b)
@@ -135,7 +136,7 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
         return;
     }
     facts->is_decided = entry->lineage.bytes > 0;
-    if (sim->losses.lapse == LAPSE_NONE)
+    if (fate_of(sim, key_index) == FATE_KEPT)
         accuse(sim, "value", key_index, facts->version, "is sent, but no write has its value");
 }
 
@@ -228,8 +229,8 @@ static void watch_mend(struct sim *sim, const struct sim_host *host, const struc
         return;
     const struct tag_facts *facts = facts_of(sim, key_index, note->mend.entry.tag);
     if (!facts || !facts->is_chosen)
-        broken(sim, "D1", "a repair on host %s stored tag " TAG_FORMAT ", which is not complete", host->id.text,
-               TAG_ARGUMENTS(note->mend.entry.tag));
+        broken_for(sim, key_index, "D1", "a repair on host %s stored tag " TAG_FORMAT ", which is not complete",
+                   host->id.text, TAG_ARGUMENTS(note->mend.entry.tag));
 }
 
 void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_job_item *item,
@@ -250,8 +251,9 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
     const struct shadow *shadow = is_stored ? shadow_for(sim, host_index, request) : NULL;
     const struct tag promised = tag_max(before.promised, shadow ? shadow->told : TAG_ZERO);
     if (is_stored && tag_compare(entry_of(request)->tag, promised) < 0)
-        broken(sim, "D1", "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
-               TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(promised));
+        broken_for(sim, host_key_index(sim, request->key), "D1",
+                   "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
+                   TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(promised));
 }
 
 static uint64_t ceiling_in(struct store_txn *txn, const struct request *request)
@@ -273,8 +275,9 @@ void decisions_promised(struct sim *sim, uint32_t host_index, const struct reque
     const uint64_t ceiling_z = ceiling_in(txn, claim);
     store_abort(txn);
     if (committed.is_watched && tag_compare(committed.promised, promised) < 0 && promised.z >= ceiling_z)
-        broken(sim, "D1", "host %s replied with the promise " TAG_FORMAT ", which is not on disk", host->id.text,
-               TAG_ARGUMENTS(promised));
+        broken_for(sim, host_key_index(sim, claim->key), "D1",
+                   "host %s replied with the promise " TAG_FORMAT ", which is not on disk", host->id.text,
+                   TAG_ARGUMENTS(promised));
     struct shadow *shadow = shadow_for(sim, host_index, claim);
     if (shadow)
         shadow->told = tag_max(shadow->told, promised);
@@ -291,8 +294,8 @@ static void check_kept(struct sim *sim, uint32_t host_index, const struct reques
     CHECK(replica_read(host->replica, txn, get, &reply) == AREG_OK);
     store_abort(txn);
     if (reply.status == REPLY_OK && tag_compare(reply.data.promised, shadow->told) < 0)
-        broken(sim, "D1", "host %s has started without its promise " TAG_FORMAT, host->id.text,
-               TAG_ARGUMENTS(shadow->told));
+        broken_for(sim, host_key_index(sim, get->key), "D1", "host %s has started without its promise " TAG_FORMAT,
+                   host->id.text, TAG_ARGUMENTS(shadow->told));
 }
 
 void decisions_started(struct sim *sim, uint32_t host_index)
@@ -323,8 +326,9 @@ void decisions_claimed_at_once(struct sim *sim, uint32_t host_index, const struc
             const struct request *put = &item->request;
             if (is_accepted(item) && config_id_equal(put->config, claim->config) && slice_equal(put->key, claim->key) &&
                 tag_compare(entry_of(put)->tag, shown) > 0)
-                broken(sim, "D1", "host %s granted a claim without showing tag " TAG_FORMAT ", which it has accepted",
-                       host->id.text, TAG_ARGUMENTS(entry_of(put)->tag));
+                broken_for(sim, host_key_index(sim, claim->key), "D1",
+                           "host %s granted a claim without showing tag " TAG_FORMAT ", which it has accepted",
+                           host->id.text, TAG_ARGUMENTS(entry_of(put)->tag));
         }
     }
 }
@@ -346,9 +350,10 @@ static void check_link(struct sim *sim, uint32_t key_index, uint32_t place)
         sim->ops[earlier->op_index].kind == CLIENT_DEL && tag_compare(earlier->version, later->floor) < 0;
     const bool is_base = tag_equal(op->has_base ? op->base : later->prior, earlier->version);
     if (!is_base && !is_absent && !is_omitted && !later->is_over_lost)
-        broken(sim, "D2", "%s: version " TAG_FORMAT " was built on " TAG_FORMAT ", but " TAG_FORMAT " took effect, too",
-               sim->keys[key_index].text, TAG_ARGUMENTS(later->version), TAG_ARGUMENTS(later->prior),
-               TAG_ARGUMENTS(earlier->version));
+        broken_for(sim, key_index, "D2",
+                   "%s: version " TAG_FORMAT " was built on " TAG_FORMAT ", but " TAG_FORMAT " took effect, too",
+                   sim->keys[key_index].text, TAG_ARGUMENTS(later->version), TAG_ARGUMENTS(later->prior),
+                   TAG_ARGUMENTS(earlier->version));
 }
 
 /* The writes of one handle take effect in the order of their submission. */
@@ -426,8 +431,8 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
     struct sim_config *config = sim->configs[number];
     struct tag_facts *facts = facts_of(sim, key_index, accepted.tag);
     if (!facts || facts->number != number) {
-        broken(sim, "D1", "host %s stores tag " TAG_FORMAT " in c%u, where no client has claimed it",
-               sim->hosts[host_index].id.text, TAG_ARGUMENTS(accepted.tag), config->config.index);
+        broken_for(sim, key_index, "D1", "host %s stores tag " TAG_FORMAT " in c%u, where no client has claimed it",
+                   sim->hosts[host_index].id.text, TAG_ARGUMENTS(accepted.tag), config->config.index);
         return;
     }
     acceptances_add(&facts->acceptors, (unsigned)sequence_member(config, host_index), accepted.handoffs);
@@ -439,7 +444,7 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
     config->chosen_versions[sim->keys[key_index].place] =
         tag_max(config->chosen_versions[sim->keys[key_index].place], facts->version);
     struct tag_facts *version = facts_of(sim, key_index, facts->version);
-    while (!version->has_effect && !sim->is_broken && sim->losses.lapse == LAPSE_NONE)
+    while (!version->has_effect && !sim->is_broken && fate_of(sim, key_index) == FATE_KEPT)
         take_effect(sim, key_index, oldest_open(sim, key_index, version));
 }
 
@@ -498,7 +503,7 @@ static void check_unknown(struct sim *sim, const struct sim_op *op)
     const bool is_cut_short = op->is_canceled || op->is_refused || sim->keys[op->key_index].sequence->is_dropped ||
                               process_now(sim, op->client_index) >= op->deadline_ns;
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
-        broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
+        broken_for(sim, op->key_index, "outcome", "a write has an unknown outcome, but has never sent its value");
     else if (!is_cut_short && !losses_was_full(sim, op->start_ns) && !is_crowded_out(sim, op) &&
              !has_unfinished_base(sim, op) && !floors_have_passed(sim, op) && !losses_may_be_lost(sim, op->key_index))
         accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
@@ -524,6 +529,6 @@ void decisions_ended(struct sim *sim, const struct sim_op *op)
         return;
     if (!facts->is_decided)
         check_plain(sim, op);
-    else if (!facts->has_effect)
+    else if (!facts->has_effect && fate_of(sim, op->key_index) == FATE_KEPT)
         accuse(sim, "I11", op->key_index, op->tag, "was reported, but no quorum has stored it or a value built on it");
 }

@@ -180,6 +180,12 @@ uint64_t expiry_counted_ms(const struct sim *sim, uint64_t begin_ns, uint64_t ju
     return ((sim->now_ns - begin_ns) * (strike_count > 0 ? 3 : 2) / 2 + sim->nemesis.jumped_ns - jumped_ns) / MS;
 }
 
+static enum fate fate_of_op(const struct sim *sim, const struct expiry_op *op)
+{
+    char key[EXPIRY_KEY_BYTES];
+    return fate_of_untracked(sim, expiry_key(op->request.key_index, key));
+}
+
 static bool may_be_over(const struct sim *sim, const struct expiry_op *write)
 {
     return write->request.ttl_ms > 0 &&
@@ -204,7 +210,7 @@ static void check_absent(struct sim *sim, const struct expiry_op *read)
     for (const struct expiry_op *op = ops; op < end && !is_explained; op++)
         is_explained = is_write_of(op, read) && (op->error == AREG_OK || op->error == AREG_EMAYBE) &&
                        op->end_ns >= replaced_ns && may_be_over(sim, op);
-    if (!is_explained)
+    if (!is_explained && fate_of_op(sim, read) != FATE_GIVEN_UP)
         broken(sim, "E2", "ttl/%u is gone before its time", read->request.key_index);
 }
 
@@ -231,9 +237,9 @@ static void check_in_time(struct sim *sim, const struct expiry_op *read, uint32_
 static void check_present(struct sim *sim, const struct expiry_op *op, uint32_t value, struct tag tag)
 {
     struct expiry_op *put = &sim->expiry->ops[value];
-    if (put->gone_ns < op->begin_ns)
+    if (put->gone_ns < op->begin_ns && fate_of_op(sim, op) != FATE_GIVEN_UP)
         broken(sim, "E1", "ttl/%u has a value again that a client has seen gone", op->request.key_index);
-    if (put->known_ns != UINT64_MAX && !tag_equal(put->tag, tag))
+    if (put->known_ns != UINT64_MAX && !tag_equal(put->tag, tag) && fate_of_op(sim, op) == FATE_KEPT)
         broken(sim, "renewal", "a value of ttl/%u has two tags", op->request.key_index);
     if (op->request.kind == CLIENT_GET && (put->request.ttl_ms > 0) != (op->ttl_left_ms > 0))
         broken(sim, "E3", "a value of ttl/%u has lost its TTL, or gained one", op->request.key_index);
@@ -323,6 +329,8 @@ void expiry_begin_anew(struct sim *sim)
 {
     for (uint32_t i = 0; sim->expiry && i < sim->expiry->op_count; i++) {
         struct expiry_op *op = &sim->expiry->ops[i];
+        if (fate_of_op(sim, op) == FATE_KEPT)
+            continue;
         op->error = op->error == AREG_OK ? AREG_EMAYBE : op->error;
         op->known_ns = op->gone_ns = UINT64_MAX;
     }

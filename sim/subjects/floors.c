@@ -19,6 +19,14 @@ struct tag floors_tombstone(const struct sim *sim, uint32_t key_index, struct ta
         if (!tag_is_zero(tag) && tag_compare(tag, version) >= 0 && tag_compare(tag, smallest) < 0)
             smallest = tag;
     }
+    /* A forced rescue gives a tombstone a version that no delete has sent. */
+    for (size_t i = 0; fate_of(sim, key_index) == FATE_RENUMBERED && i < sim->names.room; i++) {
+        const struct named *named = &sim->names.table[i];
+        const struct tag tag = named->facts.version;
+        if (named->key_index == key_index && (named->flags & ENTRY_TOMBSTONE) && named->facts.is_chosen &&
+            tag_compare(tag, version) >= 0 && tag_compare(tag, smallest) < 0)
+            smallest = tag;
+    }
     return tag_equal(smallest, floor) ? TAG_ZERO : smallest;
 }
 
@@ -66,7 +74,7 @@ void floors_watch_shown(struct sim *sim, const struct sim_op *op)
             first = other;
         const bool has_value = other->error == AREG_OK && other->kind != CLIENT_DEL && other->kind != CLIENT_LIST;
         if (first && has_value && other->start_ns > first->end_ns && other->end_ns < op->start_ns)
-            broken(sim, "D3", "%s shows the floor tag " TAG_FORMAT " before and after a value",
-                   sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag));
+            broken_for(sim, op->key_index, "D3", "%s shows the floor tag " TAG_FORMAT " before and after a value",
+                       sim->keys[op->key_index].text, TAG_ARGUMENTS(op->tag));
     }
 }

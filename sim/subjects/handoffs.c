@@ -81,8 +81,8 @@ void handoffs_watch_register(struct sim *sim, uint32_t number, uint32_t key_inde
         (!has_dropped && tag_equal(found->confirmed, shadow->confirmed)))
         return;
     if (!has_survivor(sim, number, key_index, found->confirmed))
-        broken(sim, "F1", "%s: in c%u, some tolerated failures would lose the confirmed tag " TAG_FORMAT,
-               sim->keys[key_index].text, sim->configs[number]->config.index, TAG_ARGUMENTS(found->confirmed));
+        broken_for(sim, key_index, "F1", "%s: in c%u, some tolerated failures would lose the confirmed tag " TAG_FORMAT,
+                   sim->keys[key_index].text, sim->configs[number]->config.index, TAG_ARGUMENTS(found->confirmed));
 }
 
 void handoffs_watch_move(struct sim *sim, const struct client_done *done)

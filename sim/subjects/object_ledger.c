@@ -4,6 +4,7 @@
  */
 #include "core/key.h"
 #include "core/lineage.h"
+#include "sim/fragments.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -232,11 +233,12 @@ static bool is_lost_in(struct sim *sim, uint32_t number, const struct object_reg
 {
     static struct stored_register found;
     const struct sim_config *config = sim->configs[number];
+    const struct voters rotten = fragments_find_rot(sim, number, target->key);
     struct voters holders = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t host_index = config->hosts[i];
         if (!host_is_up(sim, host_index) || heartbeats_is_fenced(sim, host_index) ||
-            disaster_absent(sim) & disaster_bit(host_index) || voters_has(config->rotted, i) ||
+            disaster_absent(sim) & disaster_bit(host_index) || voters_has(rotten, i) ||
             !host_record(sim, host_index, number, target->key, &found))
             continue;
         for (const struct stored_entry *at = found.entries; at < found.entries + found.entry_count; at++)

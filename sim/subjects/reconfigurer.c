@@ -247,7 +247,7 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
     }
     change->map_serial = request->map_serial;
     if (request->rescue)
-        losses_allow_rescue(sim, request->rescue);
+        losses_allow_rescue(sim, sim->configs[request->expected]->sequence, request->rescue);
     submit(sim, change, request->expected, 0, request->timeout_ns, request->rescue);
     return change_index;
 }
@@ -267,7 +267,7 @@ uint32_t reconfigurer_record(struct sim *sim, uint32_t client_index, const struc
     for (unsigned i = 0; i < change->wanted.member_count; i++)
         host_set_add(&change->wanted_hosts, host_of_id(sim, &change->wanted.members[i].id));
     if (op->change.rescue)
-        losses_allow_rescue(sim, op->change.rescue);
+        losses_allow_rescue(sim, sequence, op->change.rescue);
     begin(sim, change, expected, op);
     return sim->changes.count - 1;
 }

@@ -160,7 +160,7 @@ static void step_chain(struct sim_sessions *sessions, struct chain *chain, uint3
     for (uint64_t i = random_below(&sessions->random, HIT_TRY_COUNT + 1); i > 0; i--) {
         const uint32_t key_index = (uint32_t)random_below(&sessions->random, sim->options.key_count);
         const struct cached *entry = session_hit(&chain->session, cache, name_of(sim, key_index), sim->now_ns);
-        if (entry) {
+        if (entry && fate_of(sim, key_index) == FATE_KEPT) {
             check_hit(sim, chain, key_index, entry);
             chain->first_op = sim->op_count;
         }
@@ -200,7 +200,7 @@ static void take_outcome(uint32_t op_index, const struct client_done *done, void
     struct sim *sim = sessions->sim;
     struct sim_op *op = &sim->ops[op_index];
     if (op->kind == CLIENT_LIST || op->key_index >= sim->options.key_count || op_index < sim->losses.first_op ||
-        sim->losses.lapse != LAPSE_NONE)
+        fate_of(sim, op->key_index) != FATE_KEPT)
         return;
     if (sessions->first_op != sim->losses.first_op)
         restart(sessions);

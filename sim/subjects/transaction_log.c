@@ -100,13 +100,14 @@ static void note_commit(struct sim *sim, struct txn_log *log, uint32_t number)
 {
     struct txn_try *try = txn_log_try(log, number);
     if (try->has_failed)
-        broken(sim, "X1", "try %u has failed, but has taken effect", number);
+        broken_for(sim, log->key_first, "X1", "try %u has failed, but has taken effect", number);
     if (try->known_ns != UINT64_MAX)
         return;
     for (uint32_t i = 0; i < log->try_count && try->request != TXN_NONE; i++)
         if (log->tries[i].request == try->request && log->tries[i].known_ns != UINT64_MAX &&
             !may_be_forgotten(sim, &log->tries[u64_min(i, number - 1)]))
-            broken(sim, "X3", "request %u has committed in try %u and in try %u", try->request, i + 1, number);
+            broken_for(sim, log->key_first, "X3", "request %u has committed in try %u and in try %u", try->request,
+                       i + 1, number);
     try->known_ns = sim->now_ns;
 }
 
@@ -136,8 +137,9 @@ void txn_log_tag(struct sim *sim, struct txn_log *log, uint32_t write, struct ar
     struct txn_record *record = txn_log_record(log, write);
     const struct tag shown = {tag.z, tag.writer};
     if (record->op.has_version && !tag_equal(record->op.version, shown))
-        broken(sim, "X2", "%s: the write of try %u has the tags " TAG_FORMAT " and " TAG_FORMAT,
-               name_of(sim, log, record->key), record->try, TAG_ARGUMENTS(record->op.version), TAG_ARGUMENTS(shown));
+        broken_for(sim, log->key_first, "X2", "%s: the write of try %u has the tags " TAG_FORMAT " and " TAG_FORMAT,
+                   name_of(sim, log, record->key), record->try, TAG_ARGUMENTS(record->op.version),
+                   TAG_ARGUMENTS(shown));
     record->op.has_version = true;
     record->op.version = shown;
     log->last_tags[record->key] = tag;
@@ -202,11 +204,12 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
     else if (!entry->error)
         check_size(sim, log, key, entry->data_bytes);
     if (write && kind == AREG_CALL_GET && (write->ttl_ms > 0) != (call->machine.result.ttl_ms > 0))
-        broken(sim, "X2", "%s: the value of try %u has lost its TTL, or gained one", name_of(sim, log, key),
-               write->try);
+        broken_for(sim, log->key_first, "X2", "%s: the value of try %u has lost its TTL, or gained one",
+                   name_of(sim, log, key), write->try);
     if (write && kind == AREG_CALL_GET && write->renewed_ns > 0 && write->renewed_ns < call->begin_ns &&
         call->machine.result.ttl_ms <= TXN_TTL_MS)
-        broken(sim, "E2", "%s: the value of try %u has lost its renewal", name_of(sim, log, key), write->try);
+        broken_for(sim, log->key_first, "E2", "%s: the value of try %u has lost its renewal", name_of(sim, log, key),
+                   write->try);
     op.value_hash = write ? write->op.value_hash : 0;
     trace_note(sim, "try %u finds %s %s under " TAG_FORMAT, try, name_of(sim, log, key),
                entry->error ? "absent" : "present", TAG_ARGUMENTS(op.version));
@@ -276,15 +279,16 @@ void txn_log_list_key(struct sim *sim, const struct txn_log *log, unsigned key, 
             denied_ns = u64_max(denied_ns, try->begin_ns);
     }
     if (denied_ns > explained_ns || (is_listed && explained_ns == 0))
-        broken(sim, "listing", "%s is %s a listing, although it had %s value all the time", name_of(sim, log, key),
-               is_listed ? "in" : "missing from", is_listed ? "no" : "a");
+        broken_for(sim, log->key_first, "listing", "%s is %s a listing, although it had %s value all the time",
+                   name_of(sim, log, key), is_listed ? "in" : "missing from", is_listed ? "no" : "a");
 }
 
 void txn_log_miss_request(struct sim *sim, const struct txn_log *log, uint32_t request, uint64_t begin_ns)
 {
     for (const struct txn_try *try = log->tries + log->try_first; try < log->tries + log->try_count; try++)
         if (try->request == request && try->known_ns < begin_ns && !may_be_forgotten(sim, try))
-            broken(sim, "listing", "request %u is missing from a listing that began after its commit", request);
+            broken_for(sim, log->key_first, "listing",
+                       "request %u is missing from a listing that began after its commit", request);
 }
 
 /* ---------------------------------------------------------------- X1 */

@@ -444,7 +444,8 @@ static void take_commit(struct sim *sim, const struct sim_call *call, const stru
         txn_log_tag(sim, log, txn_log_try(log, open->try)->writes[key], told->tag);
     }
     if (told_keys != (open->plan.puts | open->plan.deletes) || !is_own)
-        broken(sim, "outcome", "try %u has committed, but its call lacks a tag or the reply", open->try);
+        broken_for(sim, sim->txns->log.key_first, "outcome",
+                   "try %u has committed, but its call lacks a tag or the reply", open->try);
 }
 
 static void take_single(struct sim *sim, const struct sim_call *call, const struct open_txn *open)
@@ -479,7 +480,7 @@ static void pass_keys(struct sim *sim, const struct sim_call *call, struct open_
     for (size_t i = sizeof TXN_REQUEST_PREFIX - 1; listed && i < listed->key_bytes; i++)
         request = 10 * request + ((const uint8_t *)listed->key)[i] - '0';
     if (key < SIM_TXN_KEY_COUNT ? key < open->listed_key_count : request <= open->listed_request_count)
-        broken(sim, "listing", "a listing has a key twice, or out of order");
+        broken_for(sim, sim->txns->log.key_first, "listing", "a listing has a key twice, or out of order");
     for (; open->listed_key_count < u64_min(key + 1, SIM_TXN_KEY_COUNT); open->listed_key_count++)
         txn_log_list_key(sim, log, open->listed_key_count, open->listed_key_count == key, call->begin_ns);
     while (open->listed_request_count < request)
@@ -584,7 +585,7 @@ void transactions_await(struct sim *sim)
 
 void transactions_check_history(struct sim *sim)
 {
-    if (sim->txns)
+    if (sim->txns && fate_of(sim, sim->txns->log.key_first) == FATE_KEPT)
         txn_log_check(sim, &sim->txns->log);
 }
 
@@ -645,7 +646,7 @@ void transactions_free_lost(struct sim *sim, uint32_t timeout_ms)
 void transactions_put_all(struct sim *sim)
 {
     struct sim_txns *txns = sim->txns;
-    if (!txns)
+    if (!txns || fate_of(sim, txns->log.key_first) == FATE_KEPT)
         return;
     slice_unref(&txns->saved);
     txns->saved = (struct slice){0};

@@ -44,10 +44,10 @@ void watching_init(struct sim *sim)
     }
 }
 
-/* After a restore or a forced rescue, keys may go back. All watchers are restarted before that ends. */
-static bool keeps_order(const struct sim *sim)
+/* In a lapse, the keys that are given up may go back. All watchers are restarted before that ends. */
+static bool keeps_order(const struct sim *sim, uint32_t key_index)
 {
-    return sim->losses.lapse == LAPSE_NONE;
+    return fate_of(sim, key_index) != FATE_GIVEN_UP;
 }
 
 static bool submit(struct runner *runner, struct client *engine, struct submission *submission)
@@ -74,10 +74,10 @@ static void start(struct sim *sim, uint32_t client_index, struct sim_watcher *wa
     watcher->plan = plan;
     watcher->is_running = true;
     if (resumes)
-        watcher->keys[plan.key_index] =
-            (struct watcher_key){.told = told, .told_max = keeps_order(sim) ? told : TAG_ZERO, .is_present = true};
-    for (uint32_t i = 0; i < sim->options.key_count && keeps_order(sim); i++)
-        watcher->keys[i].floor = sim->keys[i].completed;
+        watcher->keys[plan.key_index] = (struct watcher_key){
+            .told = told, .told_max = keeps_order(sim, plan.key_index) ? told : TAG_ZERO, .is_present = true};
+    for (uint32_t i = 0; i < sim->options.key_count; i++)
+        watcher->keys[i].floor = keeps_order(sim, i) ? sim->keys[i].completed : TAG_ZERO;
     if (plan.key_index != UINT32_MAX) {
         request.flags = 0;
         request.key = sim->keys[plan.key_index].text;
@@ -125,8 +125,9 @@ static bool covers(const struct sim_watcher *watcher, uint32_t key_index)
     return watcher->plan.key_index == UINT32_MAX || watcher->plan.key_index == key_index;
 }
 
-static void check_change(struct sim *sim, struct watcher_key *key, const char *name, const struct areg_event *event)
+static void check_change(struct sim *sim, struct watcher_key *key, uint32_t key_index, const struct areg_event *event)
 {
+    const char *name = sim->keys[key_index].text;
     const struct tag tag = {event->tag.z, event->tag.writer};
     const bool is_put = event->kind == AREG_EVENT_PUT;
     if (!tag_equal(tag, key->read) ||
@@ -134,7 +135,7 @@ static void check_change(struct sim *sim, struct watcher_key *key, const char *n
         broken(sim, "W1", "%s: an event with tag " TAG_FORMAT " is not the result of a read", name, TAG_ARGUMENTS(tag));
     const bool is_repeated = is_put ? key->is_present && tag_equal(tag, key->told) : !key->is_present;
     const bool is_older = !tag_is_floor(tag) && tag_compare(tag, key->told_max) < (key->has_failed ? 0 : 1);
-    if ((is_repeated && !key->has_failed) || (is_older && keeps_order(sim)))
+    if ((is_repeated && !key->has_failed) || (is_older && keeps_order(sim, key_index)))
         broken(sim, "W1", "%s: an event with tag " TAG_FORMAT " follows one with tag " TAG_FORMAT, name,
                TAG_ARGUMENTS(tag), TAG_ARGUMENTS(key->told));
     key->told = tag;
@@ -146,10 +147,11 @@ static void check_change(struct sim *sim, struct watcher_key *key, const char *n
 
 static void check_current(struct sim *sim, const struct sim_watcher *watcher)
 {
-    for (uint32_t i = 0; i < sim->options.key_count && keeps_order(sim); i++) {
+    for (uint32_t i = 0; i < sim->options.key_count; i++) {
         const struct watcher_key *key = &watcher->keys[i];
         const bool may_be_absent = key->has_failed || (!key->is_present && sim->keys[i].was_deleted);
-        if (covers(watcher, i) && !may_be_absent && tag_compare(tag_max(key->told, key->read), key->floor) < 0)
+        if (covers(watcher, i) && keeps_order(sim, i) && !may_be_absent &&
+            tag_compare(tag_max(key->told, key->read), key->floor) < 0)
             broken(sim, "W3", "%s: a watch is current without tag " TAG_FORMAT ", which had completed before it began",
                    sim->keys[i].text, TAG_ARGUMENTS(key->floor));
     }
@@ -179,7 +181,7 @@ static void check_event(struct sim *sim, uint32_t client_index, const struct are
     } else if (key_index != UINT32_MAX) {
         if (sim->keys[key_index].has_intents && event->kind == AREG_EVENT_PUT)
             transactions_watch_value(sim, key_index, slice_borrow(event->data, event->data_bytes), event->tag);
-        check_change(sim, &watcher->keys[key_index], sim->keys[key_index].text, event);
+        check_change(sim, &watcher->keys[key_index], key_index, event);
     }
 }
 
@@ -194,7 +196,8 @@ void watching_done(struct sim *sim, uint32_t client_index, struct client_done *d
     struct watcher_read *read = &watcher->reads[slot];
     if (read->key_index != UINT32_MAX)
         watcher->keys[read->key_index].is_lost =
-            done->error == AREG_ECORRUPT && (losses_may_be_lost(sim, read->key_index) || !keeps_order(sim));
+            done->error == AREG_ECORRUPT &&
+            (losses_may_be_lost(sim, read->key_index) || !keeps_order(sim, read->key_index));
     if (read->key_index != UINT32_MAX && (!done->error || done->error == AREG_ENOTFOUND)) {
         const struct sim_op op = {.kind = done->kind,
                                   .key_index = read->key_index,

@@ -15,6 +15,7 @@ modes=(
     "--objects"
     "--objects --nemesis all"
     "--backups --ops 60"
+    "--instants --ops 100"
     "--transactions --disaster"
     "--transactions --disaster --map"
     "--code ec:3+2 --nemesis all"
@@ -24,6 +25,8 @@ if [[ -n ${AREG_SLOW_MODES:-} ]]; then
     modes+=(
         "--backups --disaster --ops 60"
         "--backups --disaster --map --ops 60"
+        "--instants --nemesis all"
+        "--instants --backups --ops 60"
         "--objects --disaster"
         "--watchers --disaster --map"
         "--code ec:2+1 --nemesis all"
