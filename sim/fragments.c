@@ -10,6 +10,25 @@ static void add_fragment(struct held_tag *held, struct store_txn *txn, const str
     *set = voters_union(*set, positions);
 }
 
+/* NULL: the register is not tracked. */
+static struct shadow *find_shadow(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key)
+{
+    const uint32_t key_index = host_key_index(sim, key);
+    struct shadow *registers = shadow_of(sim, host_index, number)->registers;
+    if (!registers || key_index == UINT32_MAX || sim->keys[key_index].sequence != sim->configs[number]->sequence)
+        return NULL;
+    return &registers[sim->keys[key_index].place];
+}
+
+void fragments_note_rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key)
+{
+    struct sim_config *config = sim->configs[number];
+    struct shadow *shadow = find_shadow(sim, host_index, number, key);
+    voters_add(&config->rotted, (unsigned)sequence_member(config, host_index));
+    if (shadow)
+        shadow->marked = TAG_ZERO;
+}
+
 struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned member_index, struct slice key)
 {
     static struct stored_register found;
@@ -19,6 +38,7 @@ struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned 
     if (sequence_has_forgotten(sim, number, member_index) ||
         !host_record(sim, config->hosts[member_index], number, key, &found))
         return tags;
+    const struct shadow *shadow = find_shadow(sim, config->hosts[member_index], number, key);
     struct store_txn *txn = host_begin(&sim->hosts[config->hosts[member_index]], STORE_READ);
     for (const struct stored_entry *own = found.entries; own < found.entries + found.entry_count; own++) {
         const struct entry *entry = &own->entry;
@@ -29,7 +49,7 @@ struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned 
         for (const struct stored_entry *row = found.handoffs; row < found.handoffs + found.handoff_count; row++)
             if (tag_equal(row->entry.tag, entry->tag))
                 add_fragment(held, txn, row, row->handoffs);
-        if (entry->flags & ENTRY_DAMAGED)
+        if ((entry->flags & ENTRY_DAMAGED) || (shadow && tag_equal(shadow->marked, entry->tag)))
             held->marked = held->rotten;
     }
     store_abort(txn);

@@ -13,7 +13,7 @@ struct held_tag {
     struct tag version;
     struct voters intact;
     struct voters rotten;
-    struct voters marked; /* the rotten ones that the host has found */
+    struct voters marked; /* the rotten ones that the host has found, also if it has dropped the mark since */
 };
 
 struct held_tags {
@@ -27,5 +27,7 @@ struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned 
 bool fragments_suffice(struct sim *sim, uint32_t number, struct voters members, struct slice key, struct tag tag);
 /** The members that have a rotten fragment of the register. */
 struct voters fragments_find_rot(struct sim *sim, uint32_t number, struct slice key);
+/** A fragment of the register has just rotted, so the host has yet to find that. */
+void fragments_note_rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key);
 
 #endif

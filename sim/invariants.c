@@ -248,6 +248,8 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
     for (uint32_t i = 0; i < found->entry_count; i++) {
         const struct entry *entry = &found->entries[i].entry;
         shadow->tags[i] = entry->tag;
+        if (entry->flags & ENTRY_DAMAGED)
+            shadow->marked = entry->tag;
         if (tag_compare(entry->tag, found->trimmed) <= 0)
             accuse(sim, "I7", "is listed, but is not above `trimmed`", place, entry->tag);
         if (i > 0 && tag_compare(found->entries[i - 1].entry.tag, entry->tag) >= 0)

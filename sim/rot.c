@@ -47,7 +47,7 @@ static void rot(struct sim *sim, const struct target *target, uint32_t number)
 {
     const struct sequence *sequence = sim->configs[number]->sequence;
     const uint32_t host_index = target->host_index;
-    struct sim_config *hit[CONFIG_COUNT_MAX];
+    uint32_t hit[CONFIG_COUNT_MAX];
     unsigned hit_count = 0;
     for (uint32_t i = sequence->base; i < sequence->count; i++) {
         const uint32_t other = sequence->numbers[i];
@@ -55,13 +55,13 @@ static void rot(struct sim *sim, const struct target *target, uint32_t number)
             continue;
         if (!is_tolerated(sim, target, other))
             return;
-        hit[hit_count++] = sim->configs[other];
+        hit[hit_count++] = other;
     }
     if (store_memory_rot_handoff(sim->hosts[host_index].store, shadow_of(sim, host_index, number)->slot, target->key,
                                  target->tag, target->handoff, random_next(&sim->random)) != AREG_OK)
         return;
     for (unsigned i = 0; i < hit_count; i++)
-        voters_add(&hit[i]->rotted, (unsigned)sequence_member(hit[i], host_index));
+        fragments_note_rot(sim, host_index, hit[i], target->key);
     sim->report->fault_counts[FAULT_ROT]++;
     trace(sim, TRACE_FAULT, FAULT_ROT, host_index, 0, 0);
 }

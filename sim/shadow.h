@@ -9,8 +9,9 @@ struct shadow {
     struct tag trimmed;
     struct tag confirmed;
     struct tag promised;
-    struct tag told;  /* the largest promise in a reply to a claim, stored or not */
-    bool was_corrupt; /* the host has forgotten what it had acknowledged */
+    struct tag told;   /* the largest promise in a reply to a claim, stored or not */
+    struct tag marked; /* the last one that the host has marked as damaged, until the register rots again */
+    bool was_corrupt;  /* the host has forgotten what it had acknowledged */
     uint32_t entry_count;
     uint32_t handoff_count; /* with the hollow ones */
     struct tag tags[ENTRY_COUNT_MAX];
