@@ -415,6 +415,7 @@ static void check_error(struct sim *sim, const struct sim_change *change)
         /* A new member lost its disk after the greeting, and has a new incarnation. */
         is_possible = change->goal == RECONFIGURE_CHANGE && sim->report->fault_counts[FAULT_LOST] > 0;
         is_possible |= sim->losses.has_struck; /* Or it is fenced, or a rescue needs force. */
+        is_possible |= sim->configs[change->expected]->sequence->is_dropped; /* Or its pool was deleted meanwhile. */
         break;
     case AREG_ECORRUPT:
         is_possible = sim->losses.has_struck;

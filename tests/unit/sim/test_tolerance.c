@@ -1,0 +1,104 @@
+/* The tolerance that `status` reports is true, and the check notices each way in which it can be too high. */
+#include "client/health/findings.h"
+#include "plant_find.h"
+#include "tests/unit/sim/history/search.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+/* The linker sends two calls of the judgement here. */
+static enum { HIDES_NOTHING, HIDES_DAMAGE, HIDES_WEAK_MAP } mistake;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming) */
+struct lack __real_lack_in_shard(const struct host_asked *host, uint32_t shard);
+struct lack __wrap_lack_in_shard(const struct host_asked *host, uint32_t shard);
+enum health __real_findings_worst_health(const struct cluster_view *view);
+enum health __wrap_findings_worst_health(const struct cluster_view *view);
+
+struct lack __wrap_lack_in_shard(const struct host_asked *host, uint32_t shard)
+{
+    struct lack lack = __real_lack_in_shard(host, shard);
+    if (mistake == HIDES_DAMAGE)
+        lack.damaged_count = 0;
+    return lack;
+}
+
+enum health __wrap_findings_worst_health(const struct cluster_view *view)
+{
+    const enum health health = __real_findings_worst_health(view);
+    const bool is_hidden =
+        mistake == HIDES_WEAK_MAP && health == HEALTH_DEGRADED && shards_find_stronger_than_map(&view->shards);
+    return is_hidden ? HEALTH_GOOD : health;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming) */
+
+static struct sim_options options_with(struct code code, uint32_t faults)
+{
+    return (struct sim_options){.seed = 1, .has_tolerance = true, .code = code, .has_faults = true, .faults = faults};
+}
+
+static void assert_found(struct sim_options options, const char *why)
+{
+    struct plant_finding finding = {0};
+    plant_run_seeds(&finding, &options, 400);
+    mistake = HIDES_NOTHING;
+    plant_set(PLANT_NONE);
+    printf("  seed %llu: %s\n", (unsigned long long)finding.seed, finding.report.why);
+    assert_string_equal(finding.report.broken, "tolerance");
+    assert_non_null(strstr(finding.report.why, why));
+    options.seed = finding.seed;
+    plant_assert_none_found(&options, 1);
+}
+
+static void all_values_outlast_the_losses_that_status_allows(void **state)
+{
+    (void)state;
+    for (enum sim_map_use map = SIM_MAP_OFF; map <= SIM_MAP_ON; map++) {
+        struct sim_options options = {.seed = search_seed(), .has_tolerance = true, .pool = SIM_POOL_ANY, .map = map};
+        struct sim_report report = {0};
+        for (unsigned i = 0; i < 50 && report.audits.values_read == 0; i++, options.seed++) {
+            sim_run(&options, &report);
+            if (report.broken[0])
+                fail_msg("seed %llu: %s: %s", (unsigned long long)options.seed, report.broken, report.why);
+        }
+        assert_true(report.audits.hosts_destroyed > 0 && report.audits.values_read > 0);
+    }
+}
+
+static void a_hollow_handoff_that_is_not_reported_is_found_out(void **state)
+{
+    (void)state;
+    plant_set(PLANT_HOLLOW_NOT_REPORTED);
+    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_FULL), "is lost with");
+}
+
+static void rot_that_a_host_has_found_is_no_excuse(void **state)
+{
+    (void)state;
+    mistake = HIDES_DAMAGE;
+    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_ROT | 1U << FAULT_CLOG), "is lost with");
+}
+
+static void a_weak_map_in_a_healthy_cluster_is_found_out(void **state)
+{
+    (void)state;
+    struct sim_options options = options_with(code_handing_off(5, 3), 0);
+    options.map = SIM_MAP_ON;
+    options.pool_count = options.shard_count = 1;
+    mistake = HIDES_WEAK_MAP;
+    assert_found(options, "the map then needs a rescue");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_values_outlast_the_losses_that_status_allows),
+        cmocka_unit_test(a_hollow_handoff_that_is_not_reported_is_found_out),
+        cmocka_unit_test(rot_that_a_host_has_found_is_no_excuse),
+        cmocka_unit_test(a_weak_map_in_a_healthy_cluster_is_found_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
