@@ -489,19 +489,48 @@ groups:
             LimitNOFILE, or look for clients that leak connections.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#descriptors
 
-  # The node exporter of the machine that makes the backups shows this metric.
+  # The node exporter of the machine that makes the backups shows these metrics; in Kubernetes, kube-state-metrics.
   - name: areg-backup
     rules:
-      # It also fires for a week after that machine has gone silent.
+      # It also fires for a week after that machine has gone silent. Its clock may be wrong, so a time from the future
+      # does not count, nor one that has stayed the same.
       - alert: AregBackupTooOld
-        expr: time() - max_over_time(areg_backup_last_success_timestamp_seconds[1w]) > 30 * 3600
+        expr: >-
+          time() - last_over_time(areg_backup_last_success_timestamp_seconds[1w]) > 30 * 3600
+          or time() - last_over_time(areg_backup_last_success_timestamp_seconds[1w]) < -3600
+          or last_over_time(areg_backup_last_success_timestamp_seconds[1w])
+          == last_over_time(areg_backup_last_success_timestamp_seconds[1w] offset 30h)
         labels:
           severity: warning
         annotations:
           summary: The backup on {{ $labels.instance }} is too old
           description: >-
-            No export that began in the last 30 hours is complete. See "journalctl -u areg-backup" on that machine.
+            No export that began in the last 30 hours is complete, or that machine's clock is wrong. See
+            "journalctl -u areg-backup" there.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#backup-old
+
+      - alert: AregBackupPartial
+        expr: areg_backup_missing > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The backup on {{ $labels.instance }} lacks {{ if eq $labels.what "instant" }}an instant{{ else }}some
+            {{ $labels.what }}{{ end }} of the pool {{ or $labels.pool "of the cluster file" }}
+          description: >-
+            All else was saved, and no older file was deleted. See "journalctl -u areg-backup" on that machine.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#backup-partial
+
+      - alert: AregBackupJobTooOld
+        expr: >-
+          abs(time() - (kube_cronjob_status_last_successful_time{cronjob="areg-backup"}
+          or kube_cronjob_created{cronjob="areg-backup"})) > 30 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup in the namespace {{ $labels.namespace }} is too old
+          description: No job of the last 30 hours has made a complete export. The log of its pod has the reason.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#backup-job
 
   - name: areg-s3
     rules:

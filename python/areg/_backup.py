@@ -155,7 +155,7 @@ def export_to(
     since       an earlier export: write only what differs from it
     pool        write only this pool, so that the others may be down (default: the client's pool, else all)
     consistent  write each transactional pool as of one instant. Raises Stale if its keys never rest
-    partial     go on past shards without a quorum, and then raise Incomplete
+    partial     go on past shards without a quorum and pools without an instant, and then raise Incomplete
     progress    called about ten times a second; an exception in it ends the call
     timeout     for each operation
     """

@@ -1,6 +1,6 @@
 /*
  * A library to preload: it appends a line to the file $FLUSH_LOG for each fsync(), link() and rename(). A flush of a
- * path that ends with $FLUSH_FAILS gets EIO.
+ * path that ends with $FLUSH_FAILS gets EIO, or the error number $FLUSH_ERROR.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -40,7 +40,8 @@ REPLACEMENT int fsync(int fd)
     const char *end = getenv("FLUSH_FAILS");
     if (!end || strlen(end) > strlen(path) || strcmp(path + strlen(path) - strlen(end), end) != 0)
         return 0;
-    errno = EIO;
+    const char *number = getenv("FLUSH_ERROR");
+    errno = number ? (int)strtol(number, NULL, 10) : EIO;
     return -1;
 }
 

@@ -16,6 +16,7 @@ from library import areg
 
 NIGHT_COUNT, KEEP_COUNT, CHAIN_LENGTH = 30, 2, 4
 UNIT = (harness.SOURCE_DIR / "configs/systemd/areg-backup.service").read_text()
+KUBERNETES = harness.SOURCE_DIR / "configs/kubernetes"
 LOCKS = pathlib.Path("/proc/locks")
 HOUR = 3600
 
@@ -90,10 +91,18 @@ class Nightly(unittest.TestCase):
             self.assertLessEqual(chain_count, KEEP_COUNT)
         self.assertEqual(chain_count, KEEP_COUNT)
 
-    def assert_alert(self, values: str, hour: int, is_firing: bool) -> None:
-        name = self.metrics.read_text().split()[-2]
-        check = {"expr": 'count(ALERTS{alertname="AregBackupTooOld", alertstate="firing"})', "eval_time": f"{hour}h",
-                 "exp_samples": [{"labels": "{}", "value": 1}] * is_firing}  # fmt: skip
+    def test_the_pods_of_kubernetes_write_only_to_their_volumes(self) -> None:
+        admin, job = ((KUBERNETES / name).read_text().split("---")[0] for name in ("admin.yaml", "backup.yaml"))
+        self.assertIn(f"mountPath: {re.findall('TMPDIR, value: (.*)}', admin)[0]}}}", admin)
+        _, command, folder, *flags = re.findall(r"args: \[(.*)\]", job)[0].split(", ")
+        self.assertIn(f"mountPath: {folder}}}", job)
+        words = ["env", "TMPDIR=/nonexistent", harness.program("areg"), command, str(self.folder), *flags]
+        self.assertIn(b", consistent", must(harness.run(words, self.cluster.seeds)).stderr)
+
+    def assert_alert(self, values: str, hour: int, is_firing: bool, name: str = "", alert: str = "TooOld") -> None:
+        name = name or self.metrics.read_text().split()[-2]
+        check = {"expr": f'count(ALERTS{{alertname="AregBackup{alert}", alertstate="firing"}})',
+                 "eval_time": f"{hour}h", "exp_samples": [{"labels": "{}", "value": 1}] * is_firing}  # fmt: skip
         test = {"interval": "1h", "input_series": [{"series": name, "values": values}], "promql_expr_test": [check]}
         path = self.cluster.dir / "test.json"
         document = {"rule_files": [str(prometheus.RULES)], "evaluation_interval": "1h", "tests": [test]}
@@ -109,6 +118,14 @@ class Nightly(unittest.TestCase):
         self.assert_alert(f"0x25 {24 * HOUR}x25", 50, is_firing=False)
         self.assert_alert("0x50", 31, is_firing=True)
         self.assert_alert("0x2 stale", 100, is_firing=True)
+        # The clock was ahead: by a year, by 20 hours, and in only the first of two nights.
+        self.assert_alert(f"{365 * 24 * HOUR}x50", 2, is_firing=True)
+        self.assert_alert(f"{20 * HOUR}x50", 31, is_firing=True)
+        self.assert_alert(f"{365 * 24 * HOUR}x23 {24 * HOUR}x50", 50, is_firing=False)
+        self.assert_alert(f"{365 * 24 * HOUR}x23 {24 * HOUR}x50", 55, is_firing=True)
+        self.assert_alert("1x2", 1, True, 'areg_backup_missing{pool="far",what="shards"}', "Partial")
+        for name, hour in ("created", 31), ("status_last_successful_time", 29), ("status_last_successful_time", 31):
+            self.assert_alert("0x50", hour, hour > 30, f'kube_cronjob_{name}{{cronjob="areg-backup"}}', "JobTooOld")
 
 
 if __name__ == "__main__":

@@ -256,7 +256,7 @@ class Files(unittest.TestCase):
         known = set(re.findall(r"^(?:# TYPE )?(\w+)", "".join(pages), re.MULTILINE))
         known |= set(re.findall(r"- record: (\S+)", RULES))
         known.add("areg_cluster_member_problem")  # A healthy cluster has none.
-        known.add("areg_backup_last_success_timestamp_seconds")  # test_nightly.py checks this one.
+        known |= {"areg_backup_last_success_timestamp_seconds", "areg_backup_missing"}  # See tests/cluster/backup.
         used = re.findall(r"(?:\w+:)?\b(?:areg|process)_[\w:]+", " ".join([RULES, *prometheus.dashboard_queries()]))
         self.assertEqual(set(used) - known, set())
 
