@@ -5,7 +5,6 @@
 #include "core/check.h"
 #include "core/handoffs.h"
 #include "core/plant.h"
-#include "server/dap/config.h"
 #include "server/dap/list.h"
 
 static struct slice take_front(struct slice *rest, size_t bytes)
@@ -90,26 +89,14 @@ static void add_row(struct stored_register *list, const struct stored_entry *row
 /* A handoff that the host has in the predecessor needs no room within the quota: that one goes when the change ends. */
 static bool can_keep(const struct seat *seat, const struct stored_entry *row)
 {
-    return row->shared_place != 0 || store_has_disk_room(seat->txn, row->fragment_bytes);
+    return row->shared_place != 0 || store_has_room_to_compact(seat->txn, row->fragment_bytes);
 }
 
 /* ---------------------------------------------------------------- put-data */
 
-static bool is_pending(const struct seat *seat)
-{
-    struct link final;
-    struct config config;
-    return seat->config->index > 0 && config_final_get(seat->txn, seat->config->shard, &final) == AREG_OK &&
-           (config_decode(final.descriptor, &config) != AREG_OK || config.index < seat->config->index);
-}
-
-/* During a change, each read writes back. So readers would otherwise bring all that the transfer must not. */
 static bool has_room(const struct seat *seat, enum handoff_cause cause, uint64_t bytes)
 {
-    if (store_has_room(seat->txn, bytes))
-        return true;
-    const bool is_of_change = cause == HANDOFF_OF_MOVE || (cause == HANDOFF_OF_WRITE_BACK && is_pending(seat));
-    return !is_of_change && store_has_disk_room(seat->txn, bytes);
+    return store_has_room(seat->txn, bytes) || (cause != HANDOFF_OF_MOVE && store_has_disk_room(seat->txn, bytes));
 }
 
 /* Returns the positions that have found no room. */

@@ -1,6 +1,7 @@
 /* Redundancy that a change, a full host or rot takes away is kept, or else counted and restored. */
 #include "calm.h"
 
+#include "server/replica/suspects.h"
 #include "server/store/store_memory.h"
 
 #include <setjmp.h>
@@ -143,12 +144,13 @@ static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(
     static const char *const codes[] = {"ec:3+2", "rs:5,3", "repl:5"};
     for (unsigned i = 0; i < 3 * POOL_KIND_COUNT; i++) {
         begin(codes[i / POOL_KIND_COUNT], 5, i % POOL_KIND_COUNT, KEY_COUNT);
-        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, INLINE_BYTES)->error, AREG_OK);
-        set_quota(0, FULL_BYTES);
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 1, INLINE_BYTES)->error, AREG_OK);
+        const uint64_t fragment_bytes = SHARED_BYTES / calm.sim->options.code.k;
+        set_quota(0, fragment_bytes * 3 / 2);
         put_all(SHARED_BYTES);
         change(calm.sim->options.code, (const uint32_t[]){0, 1, 2, 3, 5});
-        assert_in_range(stats_of(0).fragment_bytes, 0, INLINE_BYTES);
-        assert_int_equal(lacks_of(0).counts[LACK_MISSING], KEY_COUNT);
+        assert_int_equal(stats_of(0).fragment_bytes, fragment_bytes);
+        assert_int_equal(lacks_of(0).counts[LACK_MISSING], KEY_COUNT - 1);
         calm_fini(&calm);
     }
 }
@@ -215,6 +217,35 @@ static void hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has
 }
 
 /* ---------------------------------------------------------------- rot */
+
+static void a_host_whose_queue_has_dropped_a_mark_is_unchecked_until_a_survey(void **state)
+{
+    (void)state;
+    begin("rs:5,3", 5, 0, 1);
+    struct suspects *suspects = replica_suspects(calm.sim->hosts[0].replica);
+    for (unsigned i = 0; i <= SUSPECT_COUNT_MAX; i++)
+        suspects_add(suspects, (struct suspect){.slot = 1, .key = slice_borrow("k", i == SUSPECT_COUNT_MAX)});
+    suspects_publish(suspects);
+    process_drain(calm.sim, agent_of_host(calm.sim, 0));
+    assert_true(lacks_of(0).is_unchecked);
+    calm_idle(&calm, SECOND);
+    assert_int_equal(status_of(0).shard_count, 0);
+    calm_fini(&calm);
+}
+
+static void rot_that_an_adoption_finds_is_counted(void **state)
+{
+    (void)state;
+    bool is_counted = false;
+    begin("rs:5,3", 5, 0, 1);
+    put_all(INLINE_BYTES);
+    rot_all(3, (struct voters){0});
+    calm_begin_change(&calm, 1, code_plain(5, 3), (const uint32_t[]){0, 1, 2, 3, 5});
+    while (!is_changed() && sim_step(calm.sim, 60 * SECOND))
+        is_counted |= lacks_of(3).counts[LACK_DAMAGED] > 0;
+    assert_true(is_counted);
+    calm_fini(&calm);
+}
 
 static void a_scrub_rebuilds_rotten_handoffs_also_on_a_full_host(void **state)
 {
@@ -298,6 +329,8 @@ int main(void)
         cmocka_unit_test(a_change_brings_a_full_member_none_of_the_values_that_it_has_missed),
         cmocka_unit_test(hollow_handoffs_are_reported_without_a_gap_and_filled_when_there_is_room),
         cmocka_unit_test(hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has_caught_up),
+        cmocka_unit_test(a_host_whose_queue_has_dropped_a_mark_is_unchecked_until_a_survey),
+        cmocka_unit_test(rot_that_an_adoption_finds_is_counted),
         cmocka_unit_test(a_scrub_rebuilds_rotten_handoffs_also_on_a_full_host),
         cmocka_unit_test(a_read_reports_a_rotten_handoff_and_its_bytes_stay_in_case_the_disk_recovers),
         cmocka_unit_test(rot_that_a_read_finds_in_a_shared_fragment_is_repaired_in_the_successor_too),
