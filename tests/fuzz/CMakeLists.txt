@@ -16,7 +16,7 @@ target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_cl
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
         index record wal report syntax batch_input export watch_page history_lines token txn channel env_line
-        object s3_head s3_chunks s3_xml s3_form s3_settings)
+        backup_notes object s3_head s3_chunks s3_xml s3_form s3_settings)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     areg_test(fuzz.corpus.${decoder} quick BACKGROUND
@@ -29,6 +29,7 @@ foreach(decoder requests replies lines link status zmtp handshake config cluster
 endforeach()
 # client/cli calls libareg, which must come after it.
 target_link_libraries(replay_status PRIVATE areg_reconfig_cli areg_client_cli areg_client_lib)
+target_link_libraries(replay_backup_notes PRIVATE areg_client_cli)
 target_link_libraries(replay_history_lines PRIVATE areg_sim_history)
 target_link_libraries(replay_report PRIVATE areg_server_replica)
 target_link_libraries(replay_index PRIVATE areg_server_store)
@@ -50,6 +51,7 @@ set(without_x25519 -Wl,--wrap=crypto_scalarmult_curve25519,--wrap=crypto_scalarm
 target_link_options(replay_handshake PRIVATE ${without_x25519})
 if(AREG_FUZZ)
     target_link_libraries(fuzz_status PRIVATE areg_reconfig_cli areg_client_cli areg_client_lib)
+    target_link_libraries(fuzz_backup_notes PRIVATE areg_client_cli)
     target_link_libraries(fuzz_history_lines PRIVATE areg_sim_history)
     target_link_libraries(fuzz_report PRIVATE areg_server_replica)
     target_link_libraries(fuzz_index PRIVATE areg_server_store)
