@@ -420,13 +420,15 @@ bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
 
 /* ---------------------------------------------------------------- placing */
 
-/* Whether the hosts of a pool can give a shard of this code its members, so that it tolerates the loss of any rack. */
-static bool can_tolerate_racks(const struct map *map, const struct map_pool *pool, struct code code)
+/* Whether the hosts of a pool, without the `absent` ones, allow a shard of this code that tolerates a lost rack. */
+static bool can_tolerate_racks(const struct map *map, const struct map_pool *pool, struct code code,
+                               const struct host_set *absent)
 {
     uint8_t members[MEMBER_COUNT_MAX];
     unsigned count = 0;
     for (unsigned i = 0; i < map->host_count && count < code.n; i++)
-        if (map_pool_may_use(map, pool, i) && map_count_in_rack(map, members, count, i) < code_tolerance(code))
+        if (map_pool_may_use(map, pool, i) && !host_set_has(absent, i) &&
+            map_count_in_rack(map, members, count, i) < code_tolerance(code))
             members[count++] = (uint8_t)i;
     return count == code.n;
 }
@@ -435,42 +437,55 @@ static bool can_tolerate_racks(const struct map *map, const struct map_pool *poo
  * The map tolerates as many failures as any pool, as far as there are hosts. It does without further copies if they
  * would crowd into a rack whose loss a pool tolerates.
  */
-static struct code own_code(const struct map *map, const struct map_pool *own, unsigned host_count)
+static struct code own_code(const struct map *map, const struct map_pool *own, const struct host_set *absent)
 {
+    unsigned host_count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        host_count += map->hosts[i].weight > 0 && !host_set_has(absent, i);
     unsigned needed_count = 1;
     bool needs_racks = false;
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         if (pool == own || pool->state == POOL_DELETING)
             continue;
         needed_count = (unsigned)u64_max(needed_count, 2 * code_tolerance(pool->pool.code) + 1);
-        needs_racks = needs_racks || can_tolerate_racks(map, pool, pool->pool.code);
+        needs_racks = needs_racks || can_tolerate_racks(map, pool, pool->pool.code, &(struct host_set){0});
     }
     const unsigned count_max =
         (unsigned)u64_min(u64_max(needed_count, OWN_COPY_COUNT_MIN), u64_min(host_count, MEMBER_COUNT_MAX));
     for (unsigned count = count_max; needs_racks && count >= needed_count; count--)
-        if (can_tolerate_racks(map, own, code_plain(count, 1)))
+        if (can_tolerate_racks(map, own, code_plain(count, 1), absent))
             return code_plain(count, 1);
     return code_plain(count_max > 0 ? count_max : 1, 1);
+}
+
+/* The hosts that cannot get a copy of the map: those that are down, and have none. But some host has to take it. */
+static struct host_set absent_hosts(const struct map *map, unsigned member_count, const struct host_set *down)
+{
+    struct host_set absent = {0};
+    bool has_other = false;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (host_set_has(down, i) && !memchr(map_shard(map, MAP_SHARD)->members, (int)i, member_count))
+            host_set_add(&absent, i);
+        else
+            has_other |= map->hosts[i].weight > 0;
+    return has_other ? absent : (struct host_set){0};
 }
 
 bool map_can_be_stronger(const struct map *map, const struct host_set *down)
 {
     const struct map_pool *own = map_pool_of_shard(map, MAP_SHARD);
-    unsigned count = 0;
-    for (unsigned i = 0; i < map->host_count; i++)
-        count += map->hosts[i].weight > 0 && (!host_set_has(down, i) || map_pool_slot_count(own, i) > 0);
-    const struct code code = own_code(map, own, count);
+    const struct host_set absent = absent_hosts(map, own->pool.code.n, down);
+    const struct code code = own_code(map, own, &absent);
     return code_tolerance(code) > code_tolerance(own->pool.code) ||
-           (code.n != own->pool.code.n && map_pool_fatal_rack(map, own) && can_tolerate_racks(map, own, code));
+           (map_pool_fatal_rack(map, own) && can_tolerate_racks(map, own, code, &absent));
 }
 
 static void choose_own_code(struct map_edit *edit, struct map_pool *own)
 {
-    unsigned count = 0;
-    for (unsigned i = 0; i < edit->map->host_count; i++)
-        count += edit->map->hosts[i].weight > 0 && (!host_set_has(&edit->down, i) || has_slot(edit, own, i));
-    own->pool.code = own_code(edit->map, own, count);
-    edit_of(edit, own)->is_loose |= own->pool.code.n != edit_of(edit, own)->member_count;
+    const struct host_set absent = absent_hosts(edit->map, edit_of(edit, own)->member_count, &edit->down);
+    own->pool.code = own_code(edit->map, own, &absent);
+    edit_of(edit, own)->is_loose |=
+        own->pool.code.n != edit_of(edit, own)->member_count || map_can_be_stronger(edit->map, &edit->down);
 }
 
 /* The members that a shard has, as far as they fit `n` places. Those beyond fill the gaps, since they have data. */
@@ -492,11 +507,13 @@ static bool place(struct map_edit *edit, struct map_pool *pool)
     const unsigned n = pool->pool.code.n;
     const unsigned old_count = edit_of(edit, pool)->member_count;
     const struct placement_rules rules = {pool->pool.shard_count, n, pool->pool.code.k, pool->pool.shard_first};
+    const bool is_own = pool->pool.shard_first == MAP_SHARD;
+    const struct host_set absent = is_own ? absent_hosts(map, old_count, &edit->down) : (struct host_set){0};
     struct placement_host hosts[HOST_COUNT_MAX];
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct map_host *host = &map->hosts[i];
         /* The map takes no room, so it need not follow the weights. */
-        const uint32_t weight = pool->pool.shard_first == MAP_SHARD ? host->weight > 0 : host->weight;
+        const uint32_t weight = is_own ? host->weight > 0 && !host_set_has(&absent, i) : host->weight;
         hosts[i] = (struct placement_host){
             .id = host->id, .weight = may_use(pool, i) ? weight : 0, .is_down = host_set_has(&edit->down, i)};
         memcpy(hosts[i].rack, host->rack, sizeof host->rack);
@@ -583,7 +600,7 @@ bool map_edit_finish(struct map_edit *edit)
     for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool != own && !check_code(edit, &pool->pool))
             return false;
-    if (own)
+    if (own && own->shards)
         choose_own_code(edit, own);
     for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool->shards && edit_of(edit, pool)->is_loose && !(check_host_count(edit, pool) && place(edit, pool)))

@@ -4,6 +4,7 @@
  */
 #include "calm.h"
 #include "core/grant_limits.h"
+#include "core/map_pools.h"
 #include "reconfig/run/cluster_status.h"
 #include "sim/disaster/commands.h"
 
@@ -637,6 +638,29 @@ static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **state)
     calm_fini(&play.calm);
 }
 
+static void the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later(void **state)
+{
+    (void)state;
+    for (unsigned count = 6; count <= 9; count += 3) {
+        struct play play;
+        open_play(&play, (struct calm_options){.code = "repl:3", .host_count = count, .quota_bytes = 1 << 30});
+        for (uint32_t i = 2; i < count; i += 3)
+            calm_crash_host(&play.calm, i);
+        for (uint32_t i = 0; i < count; i++)
+            run(&play, (struct sim_edit){.kind = EDIT_SET_RACK, .host_index = i, .number = 1 + i % 3});
+        const struct map *map = play.sim->maps.latest;
+        for (uint32_t i = 2; i < count; i += 3) {
+            const unsigned position = (unsigned)map_host_index(map, &play.sim->hosts[i].id);
+            assert_int_equal(map_pool_slot_count(map_pool_of_shard(map, MAP_SHARD), position), 0);
+            calm_start_host(&play.calm, i);
+        }
+        assert_map(&play, 5, HEALTH_GOOD);
+        map = play.sim->maps.latest;
+        assert_null(map_pool_fatal_rack(map, map_pool_of_shard(map, MAP_SHARD)));
+        calm_fini(&play.calm);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -655,6 +679,7 @@ int main(void)
         cmocka_unit_test(a_map_from_an_outage_is_degraded_until_it_has_grown),
         cmocka_unit_test(the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage),
         cmocka_unit_test(the_map_tolerates_the_loss_of_a_rack_if_a_pool_does),
+        cmocka_unit_test(the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
