@@ -434,6 +434,7 @@ static struct advised_command recoding_of(const struct cluster_view *view)
     if (!shard)
         return (struct advised_command){.verb = VERB_NONE};
     const struct map *map = shards_founded_map(&view->shards);
+    const struct map_pool *own = map ? map_pool_of_shard(map, MAP_SHARD) : NULL; /* Map 1 lacks it. */
     const unsigned n = shard->current.code.n > TOLERANT_COUNT_MIN ? shard->current.code.n : TOLERANT_COUNT_MIN;
     const struct code like = code_like(shard->current.code, n);
     struct advised_command command = {
@@ -441,7 +442,7 @@ static struct advised_command recoding_of(const struct cluster_view *view)
     if (!map) {
         command.verb = VERB_RECODE;
         command.added_count = n - shard->current.code.n;
-    } else if (map_pool_host_count(map, map_pool_of_shard(map, MAP_SHARD)) < n) {
+    } else if ((own ? map_pool_host_count(map, own) : map->host_count) < n) {
         command.verb = VERB_HOST_ADD;
     } else {
         command.verb = VERB_POOL_SET;
