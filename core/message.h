@@ -62,6 +62,9 @@ enum message_kind {
     MESSAGE_WRITE_MAP = 27, /* store the map in the payload; OK: the host's copy is this map or a later one */
     /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
     MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
+    /* As the two for the map, with the cluster's settings (core/cluster_settings.h). */
+    MESSAGE_READ_SETTINGS = 29,
+    MESSAGE_WRITE_SETTINGS = 30, /* its digest is in `write_map` */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
     MESSAGE_HAND_BACK = 247,   /* a tag is complete, and these members no longer need their handoffs */
     MESSAGE_RELEASE = 248,     /* a quorum serves `config`, so the kept data of its predecessors may be deleted */
@@ -401,6 +404,7 @@ struct hello_reply {
     uint64_t map_serial;  /* the largest serial number that the host has stored */
     uint64_t copy_serial; /* of its copy of the map; 0: it has none */
     bool knows_watch;     /* travels only with `knows_maps` */
+    uint64_t settings_serial; /* likewise; of its copy of the cluster's settings, or 0 */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };
 
@@ -585,6 +589,8 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
+    case MESSAGE_READ_SETTINGS: return ROW("read-settings", READERS, NETWORK, NO_VOTE, "0.4.0", 0);
+    case MESSAGE_WRITE_SETTINGS: return ROW("write-settings", ADMINS, WRITER, NO_VOTE, "0.4.0", 0);
     case MESSAGE_HAND_BACK:     return ROW("hand-back", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_RELEASE:       return ROW("release", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
     case MESSAGE_HOLDS_PUT:     return ROW("holds-put", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);

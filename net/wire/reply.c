@@ -1,6 +1,7 @@
 #include "net/wire/reply.h"
 
 #include "core/check.h"
+#include "core/cluster_settings.h"
 #include "core/watch_page.h"
 #include "net/wire/body.h"
 #include "net/wire/entry.h"
@@ -242,6 +243,7 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_LIST_LOST] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
         FIELD(keys.has_more, "`has more` is not a boolean"))},
     [MESSAGE_READ_MAP] = {SEALED_PAYLOAD(MAP_ENCODED_BYTES_MAX)},
+    [MESSAGE_READ_SETTINGS] = {SEALED_PAYLOAD(SETTINGS_ENCODED_BYTES_MAX)},
     [MESSAGE_WATCH] = {SEALED_PAYLOAD(WATCH_PAGE_BYTES_MAX), .body = BODY(
         BODY_FIELD(struct reply, watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"),
         FIELD(watch.is_restarted, "`is restarted` is not a boolean"),
@@ -337,6 +339,8 @@ static unsigned fence_field_count(const struct reply *reply)
         return 0;
     if (reply->status != REPLY_OK)
         return reply->fence != FENCE_NONE;
+    if (reply->hello.knows_maps && reply->hello.settings_serial > 0)
+        return 7;
     if (reply->hello.knows_maps && reply->hello.is_outvoted && reply->fence != FENCE_NONE)
         return 6;
     if (reply->hello.knows_maps)
@@ -364,6 +368,8 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
     reply->hello.copy_serial = field_get_number(reader, UINT64_MAX, "the copy's serial number is not a number");
     reply->hello.knows_watch = field_has_more(reader) && field_get_bool(reader, "`knows watch` is not a boolean");
     reply->hello.is_outvoted |= field_has_more(reader) && field_get_bool(reader, "`is outvoted` is not a boolean");
+    if (field_has_more(reader))
+        reply->hello.settings_serial = field_get_number(reader, UINT64_MAX, "the settings' serial is not a number");
 }
 
 /* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
@@ -560,7 +566,9 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     if (fence_count > 4)
         field_put_bool(writer, reply->hello.knows_watch);
     if (fence_count > 5)
-        field_put_bool(writer, true);
+        field_put_bool(writer, reply->hello.is_outvoted);
+    if (fence_count > 6)
+        field_put_number(writer, reply->hello.settings_serial);
 }
 
 #define FITS_HELLO(body) (sizeof(struct body) <= sizeof(struct hello_reply))

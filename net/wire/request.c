@@ -1,6 +1,7 @@
 #include "net/wire/request.h"
 
 #include "core/check.h"
+#include "core/cluster_settings.h"
 #include "core/key.h"
 #include "core/map.h"
 #include "core/rescue.h"
@@ -186,6 +187,8 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_READ_MAP] = {.body = BODY(FIELD(map_serial, "the map's serial number is not a number"))},
     [MESSAGE_WRITE_MAP] = {.payload_bytes_max = MAP_ENCODED_BYTES_MAX, .body = BODY(
         FIELD(write_map.digest, "the map's digest is malformed"))},
+    [MESSAGE_WRITE_SETTINGS] = {.payload_bytes_max = SETTINGS_ENCODED_BYTES_MAX, .body = BODY(
+        FIELD(write_map.digest, "the settings' digest is malformed"))},
     [MESSAGE_WATCH] = {.problem = watch_problem, .body = BODY(
         FIELD(watch.shard_count, "the count of shards is not a 32-bit number"),
         FIELD_UP_TO(watch.prefix, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long"),

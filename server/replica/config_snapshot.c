@@ -5,6 +5,7 @@
 #include "server/dap/config.h"
 #include "server/replica/keep.h"
 #include "server/replica/registration.h"
+#include "server/replica/settings_copy.h"
 
 #include <stdlib.h>
 
@@ -24,6 +25,7 @@ void config_snapshot_unref(struct config_snapshot *snapshot)
     for (uint32_t i = 0; i < snapshot->final_count; i++)
         slice_unref(&snapshot->final[i].descriptor);
     map_unref(snapshot->map);
+    cluster_settings_fini(&snapshot->settings);
     free(snapshot->joined);
     free(snapshot->final);
     free(snapshot);
@@ -208,6 +210,8 @@ static enum areg_error load_changes(struct config_snapshot **snapshot, const str
     atomic_init(&made->reference_count, 1);
     made->map = map_ref(source->map);
     enum areg_error error = registration_is_refused(source->txn, &made->is_refused);
+    if (error == AREG_OK)
+        error = settings_copy_get(source->txn, &made->settings);
     if (error == AREG_OK)
         error = load_final(made, source);
     if (error == AREG_OK)

@@ -8,6 +8,7 @@
 #ifndef SERVER_REPLICA_CONFIG_SNAPSHOT_H
 #define SERVER_REPLICA_CONFIG_SNAPSHOT_H
 
+#include "core/cluster_settings.h"
 #include "core/map.h"
 #include "core/shard_table.h"
 #include "server/store/store.h"
@@ -34,8 +35,9 @@ struct config_entry {
 
 struct config_snapshot {
     atomic_uint reference_count;
-    struct map *map; /* counted: the host's copy, or map 0 */
-    bool is_refused; /* the host had another data directory before (registration.h) */
+    struct map *map;                  /* counted: the host's copy, or map 0 */
+    bool is_refused;                  /* the host had another data directory before (registration.h) */
+    struct cluster_settings settings; /* the host's copy */
     uint32_t joined_count;
     uint32_t final_count;
     struct config_entry *joined; /* by ascending slot; also retired ones, until the host deletes their records */

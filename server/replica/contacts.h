@@ -45,7 +45,7 @@ struct allow_contact {
 
 /** Used only by map_sync.c. */
 struct map_contact {
-    enum message_kind due_kind; /* READ_MAP or WRITE_MAP, for the next beat; 0: none */
+    enum message_kind due_kind; /* READ_MAP, WRITE_MAP or READ_SETTINGS, for the next beat; 0: none */
     uint64_t awaited_serial;    /* its copy was earlier than this map; 0: it was not behind */
     uint64_t send_ns;           /* if it still is then, send the map */
 };

@@ -12,6 +12,7 @@
 #include "server/replica/memberships.h"
 #include "server/replica/promises.h"
 #include "server/replica/replica.h"
+#include "server/replica/settings_copy.h"
 #include "server/replica/sweep.h"
 
 #include <stdatomic.h>
@@ -89,6 +90,7 @@ struct replica {
     uint64_t grace_ns;
     struct slice cluster_map; /* encoded, counted */
     struct map_copy map;
+    struct settings_copy settings;
     struct memberships memberships;
     struct counters *counters; /* the only part that replica_read() changes */
     struct promises promises;

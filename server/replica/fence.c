@@ -519,7 +519,7 @@ void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const st
     reply->fence = fence->state;
     /* A rescue has gone on without this host, so its map may belong to another history. */
     if (fence->state == FENCE_WENT_BACK)
-        reply->hello.map_serial = reply->hello.copy_serial = 0;
+        reply->hello.map_serial = reply->hello.copy_serial = reply->hello.settings_serial = 0;
 }
 
 /* ---------------------------------------------------------------- a rescue */

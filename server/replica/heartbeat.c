@@ -359,7 +359,8 @@ bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct cont
     if (reply->status == REPLY_OK && reply->kind == MESSAGE_HELLO)
         take_hello(heartbeat, now_ns, contact, reply);
     if (shares_map(heartbeat, contact) &&
-        map_sync_hear(&heartbeat->map, heartbeat->configs->map, now_ns, contact, reply, note))
+        (map_sync_hear(&heartbeat->map, heartbeat->configs->map, now_ns, contact, reply, note) ||
+         map_sync_hear_settings(&heartbeat->map, heartbeat->configs->settings.serial, contact, now_ns, reply, note)))
         return true;
     return reply->status == REPLY_OK && reply->kind == MESSAGE_HINT && may_hint(heartbeat, contact) &&
            take_hint(heartbeat, reply, note);

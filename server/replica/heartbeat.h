@@ -6,7 +6,7 @@
  *   HELLO  the commit numbers of the fence (fence.h). On a new connection it also asks for the cluster file, and has
  *          the host's bounds (replica_bounds())
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
- *   READ_MAP or WRITE_MAP, if the last reply has shown another copy of the map (map_sync.h)
+ *   READ_MAP or WRITE_MAP, if the last reply has shown another copy of the map (map_sync.h); likewise READ_SETTINGS
  *   HINT   for each of a few shards, if the host may have missed their latest configurations
  *
  * It is a pure state machine beside the replica, for one thread at a time. Its driver

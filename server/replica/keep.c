@@ -4,6 +4,7 @@
 #include "server/dap/config.h"
 #include "server/dap/serial.h"
 #include "server/replica/replica.h"
+#include "server/replica/settings_copy.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -346,6 +347,8 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
     }
     if (error != AREG_ENOTFOUND ||
         (*revived_count > 0 && (error = store_meta_delete(txn, REPLICA_MAP_NAME)) != AREG_OK))
+        return error;
+    if (*revived_count > 0 && (error = store_meta_delete(txn, SETTINGS_COPY_NAME)) != AREG_OK)
         return error;
     uint8_t record[sizeof last_slot];
     struct bytes_writer writer = bytes_writer_on(record, sizeof record);

@@ -40,7 +40,8 @@ static void compare(struct map_sync *sync, const struct map *map, uint64_t now_n
 {
     struct map_contact *state = &contact->map;
     if (copy_serial > map->serial && (map->serial != sync->asked_serial || now_ns >= sync->again_ns)) {
-        *sync = (struct map_sync){map->serial, now_ns + PATIENCE_NS};
+        sync->asked_serial = map->serial;
+        sync->again_ns = now_ns + PATIENCE_NS;
         state->due_kind = MESSAGE_READ_MAP;
     } else if (copy_serial >= state->awaited_serial) {
         state->awaited_serial = copy_serial < map->serial ? map->serial : 0;
@@ -62,5 +63,23 @@ bool map_sync_hear(struct map_sync *sync, const struct map *map, uint64_t now_ns
     if (reply->kind != MESSAGE_READ_MAP || reply->payload.bytes == 0)
         return false;
     *note = map_sync_write_of(reply->payload);
+    return true;
+}
+
+bool map_sync_hear_settings(struct map_sync *sync, uint64_t serial, struct contact *contact, uint64_t now_ns,
+                            const struct reply *reply, struct request *note)
+{
+    if (reply->status != REPLY_OK)
+        return false;
+    if (reply->kind == MESSAGE_HELLO && reply->fence == FENCE_NONE && reply->hello.settings_serial > serial &&
+        contact->map.due_kind == 0 && now_ns >= sync->settings_ns) {
+        sync->settings_ns = now_ns + PATIENCE_NS;
+        contact->map.due_kind = MESSAGE_READ_SETTINGS;
+        contact->is_due = true;
+    }
+    if (reply->kind != MESSAGE_READ_SETTINGS || reply->payload.bytes == 0)
+        return false;
+    *note = map_sync_write_of(reply->payload);
+    note->kind = MESSAGE_WRITE_SETTINGS;
     return true;
 }

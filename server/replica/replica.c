@@ -72,6 +72,8 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
     if (error == AREG_OK)
         error = map_copy_load(created, txn);
     if (error == AREG_OK)
+        error = settings_copy_load(&created->settings, txn);
+    if (error == AREG_OK)
         error = configurations_load(created, txn);
     if (error == AREG_OK)
         error = ceilings_load(created, txn);
@@ -171,6 +173,7 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
                                         .version_max = PROTOCOL_VERSION,
                                         .knows_maps = true,
                                         .knows_watch = true,
+                                        .settings_serial = atomic_load(&replica->settings.serial),
                                         .map_serial = atomic_load(&replica->map.serial),
                                         .copy_serial = atomic_load(&replica->map.stored)->serial};
     if (request->hello.wants_cluster)
@@ -205,6 +208,8 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
 {
     if (request->kind == MESSAGE_HELLO)
         return answer_hello(replica, request, reply);
+    if (request->kind == MESSAGE_READ_SETTINGS)
+        return settings_copy_answer_read(txn, reply);
     if (request->kind == MESSAGE_READ_MAP)
         return map_copy_answer_read(&replica->map, request, reply);
     if (refuse_if_dropped(atomic_load(&replica->map.stored), request, reply))
@@ -410,6 +415,8 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         return store_meta_delete(txn, KEEP_OWES_HOLDS_NAME);
     if (request->kind == MESSAGE_SCRUBBED)
         return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
+    if (request->kind == MESSAGE_WRITE_SETTINGS)
+        return settings_copy_answer_write(replica, txn, request, reply);
     if (request->kind == MESSAGE_WRITE_MAP)
         return map_copy_answer_write(replica, txn, request, reply);
     if (refuse_if_dropped(map_copy_latest(&replica->map), request, reply))
@@ -473,6 +480,7 @@ void replica_settle(struct replica *replica, bool is_committed)
     promises_settle(&replica->promises, is_committed);
     memberships_settle(&replica->memberships, is_committed);
     map_copy_settle(replica, is_committed);
+    settings_copy_settle(&replica->settings, is_committed);
     suspects_publish(&replica->suspects);
     hint_feed_settle(&replica->hints, is_committed); /* after the memberships that they name */
     running_time_settle(&replica->time, is_committed);

@@ -31,7 +31,7 @@ static void check_consensus(const struct consensus_reply *consensus)
 static void check_promises(const struct reply *reply)
 {
     CHECK(reply->kind >= MESSAGE_HELLO && reply->kind < MESSAGE_MARK);
-    CHECK(reply->kind <= MESSAGE_WATCH || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
+    CHECK(reply->kind <= MESSAGE_WRITE_SETTINGS || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
     CHECK(reply->status <= REPLY_HELD);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));

@@ -13,7 +13,7 @@ static void check_promises(const struct request *request)
     const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT ||
                          kind == MESSAGE_CLAIM || (kind == MESSAGE_SETTLE && request->settle.goal != SETTLE_SUCCESSOR);
     CHECK(kind >= MESSAGE_HELLO && kind < MESSAGE_MARK);
-    if (kind > MESSAGE_WATCH) /* of a later release: no replica sees it */
+    if (kind > MESSAGE_WRITE_SETTINGS) /* of a later release: no replica sees it */
         return;
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
@@ -22,7 +22,7 @@ static void check_promises(const struct request *request)
     CHECK(kind == MESSAGE_TRANSFER || (request->descriptor.bytes > 0) == has_descriptor);
     CHECK(request->payload.bytes == 0 ||
           ((kind == MESSAGE_PUT_DATA || kind == MESSAGE_ALLOW || kind == MESSAGE_WRITE_HISTORY ||
-            kind == MESSAGE_WRITE_MAP || kind == MESSAGE_TRANSFER) &&
+            kind == MESSAGE_WRITE_MAP || kind == MESSAGE_WRITE_SETTINGS || kind == MESSAGE_TRANSFER) &&
            request->payload.owner));
     if (kind == MESSAGE_PUT_DATA) {
         CHECK(!tag_is_zero(request->put_data.entry.tag));

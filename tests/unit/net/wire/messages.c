@@ -264,6 +264,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->map_serial = random_number(source, UINT64_MAX);
         break;
     case MESSAGE_WRITE_MAP:
+    case MESSAGE_WRITE_SETTINGS:
         memcpy(request->write_map.digest, random_slice(source, DIGEST_BYTES, DIGEST_BYTES).at, DIGEST_BYTES);
         request->payload = random_payload(source, MAP_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
@@ -387,6 +388,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->hello.copy_serial = reply->hello.map_serial / 2;
         reply->hello.knows_watch = reply->hello.map_serial % 2;
         reply->hello.is_outvoted = reply->hello.map_serial % 3 == 1;
+        reply->hello.settings_serial = reply->hello.map_serial % 5;
         reply->payload = random_payload(source, CLUSTER_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_GET_TAG:
@@ -450,6 +452,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         break;
     case MESSAGE_READ_HISTORY:
     case MESSAGE_READ_MAP:
+    case MESSAGE_READ_SETTINGS:
         reply->payload = random_payload(source, HISTORY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     default:
@@ -655,6 +658,7 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
     assert_int_equal(actual->knows_maps, expected->knows_maps);
     assert_int_equal(actual->knows_watch, expected->knows_watch);
     assert_int_equal(actual->is_outvoted, expected->is_outvoted);
+    assert_int_equal(actual->settings_serial, expected->settings_serial);
     assert_true(actual->map_serial == expected->map_serial && actual->copy_serial == expected->copy_serial);
 }
 

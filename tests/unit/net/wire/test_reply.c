@@ -48,7 +48,8 @@ static void every_kind_arrives_as_it_was_sent(void **state)
             sent.status == REPLY_OK &&
             (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS ||
              sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW || sent.kind == MESSAGE_READ_HISTORY ||
-             sent.kind == MESSAGE_LIST_LOST || sent.kind == MESSAGE_READ_MAP || sent.kind == MESSAGE_WATCH);
+             sent.kind == MESSAGE_LIST_LOST || sent.kind == MESSAGE_READ_MAP || sent.kind == MESSAGE_READ_SETTINGS ||
+             sent.kind == MESSAGE_WATCH);
         assert_int_equal(seal.is_there, is_sealed);
         assert_true(seal.sum == (is_sealed ? seal_of(sent.payload) : 0));
     }
@@ -163,7 +164,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     static const char *const good[] = {
         "[1 0 0 0 0 - - \"s1\" 0 0 0 0]",
         "[1 1 2 0 1 #1 262144 \"0123456789012345678901234567890-\" 0xffffffffffffffff 0xffffffff 0xffffffff 9]",
-        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t f -7 ~ ! \"new\" [[]] {}]",
+        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t f 3 -7 ~ ! \"new\" [[]] {}]",
         "[1 1 2 0 0 - - \"s1\" 0 0 0 9 2 #40]", /* the state of the fence, and commit numbers */
         "[3 1 2 1 0 - - 3]",
         "[2 1 2 0 0 - - [0 0] t]",
