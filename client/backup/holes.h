@@ -12,7 +12,7 @@
 enum { HOLES_TEXT_BYTES = 470 };
 
 /** The command that fills holes, for messages. */
-#define HOLES_IMPORT "\"areg import --keep-existing --force FILE\" (it also restores deleted keys)"
+#define HOLES_IMPORT "\"areg import --keep-existing --force FILE...\" (a whole chain; it also restores deleted keys)"
 
 /** A large record, as a part refers to it. */
 struct reference {

@@ -36,6 +36,17 @@ void import_note(struct importer *importer)
     contents_note_record(&importer->reader);
 }
 
+/* The journal vouches for the unchanged keys of a whole chain. But a part is wanted because keys have changed since. */
+bool import_expects_value(const struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    const bool is_part = !selection_is_whole(&importer->selection);
+    if (importer->has_more_files)
+        return false;
+    return record->kind == EXPORT_SAME ? record->base.is_known && (is_part || importer->keeps_existing)
+                                       : record->kind == EXPORT_LOST && is_part;
+}
+
 /* ---------------------------------------------------------------- the journal */
 
 /* Imports of different parts of one file may share a journal, and must not count for each other. */
@@ -44,9 +55,19 @@ static uint64_t journal_id(const struct importer *importer, uint64_t export_id)
     return export_id ^ selection_digest(&importer->selection);
 }
 
+static enum journal_mode mode_at(const struct importer *importer, uint64_t offset)
+{
+    const bool is_of_all = selection_is_whole(&importer->selection) && importer->reader.prefix.bytes == 0 &&
+                           !importer->reader.header.pool[0] && !importer->backup->own_pool[0];
+    if (importer->keeps_existing)
+        return JOURNAL_KEEPS_EXISTING;
+    return is_of_all && (offset != JOURNAL_COMPLETE || importer->has_more_files) ? JOURNAL_RESTORES
+                                                                                 : JOURNAL_OVERWRITES;
+}
+
 static bool add_to_journal(struct importer *importer, uint64_t offset)
 {
-    const struct journal_entry entry = {journal_id(importer, importer->reader.id), offset, importer->keeps_existing};
+    const struct journal_entry entry = {journal_id(importer, importer->reader.id), offset, mode_at(importer, offset)};
     const bool is_added = journal_add(importer->backup, &importer->pool->journal, entry);
     const uint64_t now_ns = port_now_ns(importer->backup->port);
     importer->journal_ns = now_ns + JOURNAL_NS_MIN + (now_ns - importer->begin_ns) / JOURNAL_TIME_SHARE;
@@ -67,11 +88,13 @@ static bool note_progress(struct importer *importer)
 static bool check_order(struct importer *importer)
 {
     const struct reader *reader = &importer->reader;
-    const struct import_pool *pool = importer->pool;
+    struct import_pool *pool = importer->pool;
     const struct journal_entry *last = &pool->journal.last;
     const uint64_t since_id = reader->header.since_id;
     const bool is_incremental = reader->has_header ? since_id != 0 : reader->record.flags & EXPORT_INCREMENTAL;
     const bool is_new = pool->source.name[0] && !pool->source.is_incremental;
+    pool->follows_chain = pool->journal.prefix.bytes == 0 ||
+                          last->id == journal_id(importer, last->offset == JOURNAL_COMPLETE ? since_id : reader->id);
     if (!is_incremental || is_new || importer->is_forced || last->id == journal_id(importer, reader->id) ||
         (last->id == journal_id(importer, since_id) && last->offset == JOURNAL_COMPLETE))
         return true;
@@ -96,7 +119,7 @@ static bool begin_or_resume(struct importer *importer)
 {
     const struct journal_entry last = importer->pool->journal.last;
     if (importer->is_forced || last.id != journal_id(importer, importer->reader.id) || last.offset == 0 ||
-        last.offset == JOURNAL_COMPLETE || last.keeps_existing != importer->keeps_existing)
+        last.offset == JOURNAL_COMPLETE || last.mode != mode_at(importer, 0))
         return add_to_journal(importer, 0);
     importer->pool->resume_offset = last.offset;
     return true;
@@ -153,20 +176,35 @@ static bool is_log(struct importer *importer, uint32_t *head_bytes)
     return is_found;
 }
 
+/* An import gives objects new ids, and encrypts renamed values anew, so the file's checksum does not fit those. */
+static bool check_value(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    const bool has_checksum = record->base.is_known && !(record->flags & EXPORT_OBJECTS) &&
+                              !(importer->selection.is_renamed && importer->backup->driver->reveal);
+    if (!importer->keeps_existing && !has_checksum && !(importer->pool->follows_chain && record->base.is_known)) {
+        writes_skip_missing(&importer->writes, record);
+        return true;
+    }
+    return writes_add(&importer->writes, record, importer->reader.record_offset,
+                      has_checksum && !importer->keeps_existing ? WRITE_CHECK_BASE : WRITE_CHECK_READABLE, TAG_ZERO);
+}
+
 static bool import_next(struct importer *importer)
 {
     struct reader *reader = &importer->reader;
     uint32_t head_bytes = 0;
     const bool is_object = reader->record.flags & EXPORT_OBJECTS;
-    /* The bucket that an incremental export finds is that of the export before it. */
-    const bool is_in_chain = reader->header.since_id != 0 && !importer->is_forced;
-    if (!import_fits_pool(importer, is_object, &importer->backup->pool) ||
-        (!is_in_chain && !selection_check_bucket(&importer->selection, &reader->record)))
+    if (!import_fits_pool(importer, is_object, &importer->backup->pool))
         return false;
+    if (!import_fits_bucket(importer))
+        return !importer->backup->error && reader_advance(reader);
     if (!is_object && is_log(importer, &head_bytes))
         return import_log(importer);
     if (reader->record.kind == EXPORT_PIECE) /* Its object is imported already, or has been reported. */
         return reader_advance(reader);
+    if (import_expects_value(importer) && !check_value(importer))
+        return false;
     const bool has_no_value = reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST;
     if (has_no_value && !is_object)
         import_note(importer);
@@ -254,6 +292,10 @@ static bool is_selected(struct export_record *record, void *arg)
     const struct backup *backup = importer->backup;
     const bool is_of_other_pool =
         backup->port && backup->own_pool[0] && strcmp(record->pool.name, importer->pools[0].source.name) != 0;
+    if (key_has_prefix(shown_key(record->key, record->flags & EXPORT_OBJECTS),
+                       slice_borrow(BUCKETS_PREFIX, strlen(BUCKETS_PREFIX))))
+        for (struct import_pool *pool = importer->pools; pool < importer->pools + importer->pool_count; pool++)
+            pool->has_buckets |= strcmp(pool->source.name, record->pool.name) == 0;
     return !is_of_other_pool && selection_filter(&importer->selection, record);
 }
 
@@ -341,5 +383,6 @@ void backup_import(struct backup *backup, const struct import_request *request)
     importer->keeps_existing = request->flags & AREG_IMPORT_KEEP_EXISTING;
     importer->is_forced = request->flags & AREG_IMPORT_FORCE;
     importer->skips_pools = request->flags & AREG_IMPORT_SKIP_POOLS;
+    importer->has_more_files = request->flags & AREG_IMPORT_MORE_FILES;
     run(importer, request);
 }

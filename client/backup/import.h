@@ -15,6 +15,8 @@ struct import_pool {
     struct pool target; /* as in struct backup */
     struct journal journal;
     uint64_t resume_offset; /* an interrupted import has written the records before it */
+    bool follows_chain;     /* the export before this one was imported last, as far as the journal tells */
+    bool has_buckets;       /* in an import of a part: the file has a record of an S3 bucket */
 };
 
 struct importer {
@@ -22,6 +24,7 @@ struct importer {
     bool keeps_existing;
     bool is_forced;
     bool skips_pools;
+    bool has_more_files;
     unsigned pool_count;
     struct import_pool pools[EXPORT_POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
     struct import_pool *pool;                            /* the one in use */
@@ -39,10 +42,17 @@ struct importer {
     struct listing listing; /* of the cluster, beside the records before `resume_offset` */
     bool has_listed;
     struct listed_key listed;
+
+    uint64_t last_home; /* a hash of the bucket that was checked last, */
+    bool fits_home;     /* and whether it shows the file's objects */
 };
 
 /** Count the reader's record, which needs no write. */
 void import_note(struct importer *importer);
+/** Whether the cluster must have a value for the reader's record already, because the file has none. */
+bool import_expects_value(const struct importer *importer);
+/** False: the reader's record would hide objects of S3, or be hidden. It is skipped, or the call has failed. */
+bool import_fits_bucket(struct importer *importer);
 /** Fill in `pools`, and check that the cluster has them. */
 bool import_choose_pools(struct importer *importer);
 /** Fail unless the pool is of the kind that such records need. */

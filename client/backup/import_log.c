@@ -404,6 +404,8 @@ static bool import_head(struct log_import *log, const struct export_record *reco
 {
     if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST) {
         import_note(log->importer);
+        if (!log->present.has_value && !log->refusal && import_expects_value(log->importer))
+            writes_skip_missing(&log->importer->writes, record);
         return true;
     }
     if (record->kind == EXPORT_PUT)

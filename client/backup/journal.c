@@ -94,7 +94,7 @@ static void note_entry(struct journal *journal, const struct listed_key *listed,
         note_writer(journal, listed->tag.w);
     journal->last_tag = tag_max(journal->last_tag, listed->tag);
     const struct journal_entry entry = {
-        .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .keeps_existing = text[JOURNAL_TEXT_BYTES - 1] == 'k'};
+        .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .mode = (enum journal_mode)text[JOURNAL_TEXT_BYTES - 1]};
     const bool is_bound = entry.offset == 0 || entry.offset == JOURNAL_COMPLETE;
     struct newest *newest = is_bound ? bound : progress;
     if ((is_bound || id == journal->id) && tag_compare(listed->tag, newest->tag) > 0)
@@ -132,10 +132,10 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     if (journal->prefix.bytes == 0 || backup->error)
         return !backup->error;
     struct key_copy key = journal->prefix;
-    append_text(&key, entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
+    append_text(&key, entry.id, entry.offset, (char)entry.mode);
     __attribute__((cleanup(access_clear))) struct access access = {0};
     struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .access.tag_floor = journal->last_tag};
-    if (entry.offset == JOURNAL_COMPLETE)
+    if (entry.offset == JOURNAL_COMPLETE || entry.mode == JOURNAL_ABANDONED)
         op.access.tag_floor.z += COMPLETION_LEAP_Z;
     else if (journal->last.id != 0 && entry.id != journal->last.id)
         op.access.tag_floor.z += OTHER_EXPORT_LEAP_Z;

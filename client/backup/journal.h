@@ -17,10 +17,18 @@
 
 enum { JOURNAL_WRITER_COUNT_MAX = 32 };
 
+/** The last character of an entry's key. Releases before 0.4.0 take every other one than 'k' for 'o'. */
+enum journal_mode {
+    JOURNAL_OVERWRITES = 'o',
+    JOURNAL_KEEPS_EXISTING = 'k',
+    JOURNAL_RESTORES = 'r',  /* it overwrites everything, and has more to write, so the pool is half restored */
+    JOURNAL_ABANDONED = 'a', /* an admin has accepted that state */
+};
+
 struct journal_entry {
     uint64_t id;     /* of the export; 0: there is no entry */
     uint64_t offset; /* all records before it are imported; or JOURNAL_COMPLETE */
-    bool keeps_existing;
+    enum journal_mode mode;
 };
 
 struct journal {

@@ -1,11 +1,8 @@
 #include "client/backup/selection.h"
 
 #include "client/backup/logs.h"
-#include "client/backup/reads.h"
-#include "core/bytes.h"
 #include "core/envelope.h"
 #include "core/key.h"
-#include "core/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -273,91 +270,6 @@ bool selection_filter(struct selection *selection, struct export_record *record)
         return false;
     record->key = key_copy_slice(&selection->key);
     return true;
-}
-
-/* Empty if the name has no object. `*label` is counted. */
-static bool read_identity(struct backup *backup, struct slice key, struct slice value, struct slice *label)
-{
-    __attribute__((cleanup(name_fini))) struct object_name name = {0};
-    if (name_decode(value, &name) != AREG_OK || !name.has_manifest)
-        return true;
-    if (is_sealed(name.manifest.label) && backup->driver->reveal) {
-        if (!reveal(backup, backup_new_pool(backup), key, name.manifest.label, label))
-            return false;
-    } else {
-        *label = slice_copy(name.manifest.label);
-    }
-    if (!is_sealed(*label))
-        label->bytes = u64_min(label->bytes, BUCKET_IDENTITY_BYTES);
-    return true;
-}
-
-/* The same from the cluster. */
-static bool fetch_identity(struct backup *backup, struct slice key, struct slice *label)
-{
-    __attribute__((cleanup(access_clear))) struct access found = {0};
-    if (!read_alone(backup, &found, CLIENT_GET, key))
-        return !backup->error;
-    if (found.error)
-        return found.error != AREG_EUNAVAIL || access_fail(backup, &found, "read", key);
-    return access_join(backup, &found) && read_identity(backup, key, found.pieces[0], label);
-}
-
-/* 0: the identity has another mark. */
-static uint64_t bucket_id_of(struct slice identity, uint16_t mark)
-{
-    struct bytes_reader reader = bytes_reader_on(identity.at, identity.bytes);
-    return bytes_get_u16(&reader) == mark ? bytes_get_u64(&reader) : 0;
-}
-
-/* A gateway shows an object only in the bucket into which it was put. */
-static bool check_home(struct selection *selection, const struct export_record *record)
-{
-    struct backup *backup = selection->backup;
-    __attribute__((cleanup(slice_unref))) struct slice own = {0};
-    __attribute__((cleanup(slice_unref))) struct slice present = {0};
-    const struct slice name = shown_key(record->key, true);
-    const uint8_t *slash = memchr(name.at, '/', name.bytes);
-    const struct slice bucket = slice_borrow(name.at, slash ? (size_t)(slash - name.at) : 0);
-    struct key_copy prefix;
-    struct key_copy record_name;
-    struct object_key room;
-    if (!name_bucket(bucket, &prefix, &record_name) || !read_identity(backup, record->key, record->value, &own))
-        return !backup->error;
-    const uint64_t id = bucket_id_of(own, BUCKET_OBJECT_MARK);
-    if (id == 0 || selection->fitting_home == key_hash(bucket) + id)
-        return true;
-    const struct object_place place = {.level = OBJECT_NAME, .name = key_copy_slice(&record_name)};
-    if (!fetch_identity(backup, object_key(place, &room), &present))
-        return false;
-    selection->fitting_home = key_hash(bucket) + id;
-    const uint64_t present_id = bucket_id_of(present, BUCKET_MARK);
-    return present_id == 0 || present_id == id ||
-           backup_fail(backup, AREG_ESTALE,
-                       "the bucket %.*s would not show the file's objects, which were put into another one. Restore "
-                       "that with --bucket NAME --to NEW, and copy them with an S3 client",
-                       (int)bucket.bytes, bucket.at);
-}
-
-bool selection_check_bucket(struct selection *selection, const struct export_record *record)
-{
-    struct backup *backup = selection->backup;
-    const struct slice name = key_copy_slice(&selection->bucket_record.to);
-    const bool is_part = selection->names.to.bytes > 0 || selection->is_renamed || selection->key_count > 0;
-    if (record->kind != EXPORT_PUT || !(record->flags & EXPORT_OBJECTS) || !is_part)
-        return true;
-    if (name.bytes == 0)
-        return check_home(selection, record);
-    if (!slice_equal(shown_key(record->key, true), name))
-        return true;
-    __attribute__((cleanup(slice_unref))) struct slice present = {0};
-    __attribute__((cleanup(slice_unref))) struct slice wanted = {0};
-    if (!fetch_identity(backup, record->key, &present) || !read_identity(backup, record->key, record->value, &wanted))
-        return false;
-    return present.bytes == 0 || slice_equal(present, wanted) ||
-           backup_fail(backup, AREG_ESTALE,
-                       "the cluster has another bucket of this name, whose objects the import would hide; nothing was "
-                       "imported. Delete that bucket, or give this one a new name with --to");
 }
 
 bool selection_check_found(struct selection *selection, const char *file_name)

@@ -34,7 +34,6 @@ struct selection {
     struct backup *backup;
     struct renaming names;
     struct renaming bucket_record; /* empty unless a bucket is selected */
-    uint64_t fitting_home;         /* a hash of the bucket's name and id that was checked last */
     bool is_renamed;
     struct selected_key *keys; /* sorted */
     size_t key_count;
@@ -64,8 +63,6 @@ bool selection_filter(struct selection *selection, struct export_record *record)
 struct slice selection_prefix(const struct selection *selection, struct slice file_prefix, struct key_copy *room);
 /** What tells this import of a file from others under the same selection_prefix(); 0 unless it has keys or renames. */
 uint64_t selection_digest(const struct selection *selection);
-/** Before a record is written to the backup's pool: fail if it would hide objects of S3, or be hidden itself. */
-bool selection_check_bucket(struct selection *selection, const struct export_record *record);
 /** At the end of the file: fail if it lacks what was asked for. */
 bool selection_check_found(struct selection *selection, const char *file_name);
 

@@ -1,5 +1,6 @@
 #include "client/backup/setup.h"
 
+#include "client/backup/restore_state.h"
 #include "client/engine/locate.h"
 #include "client/port/direct.h"
 #include "core/check.h"
@@ -92,6 +93,15 @@ static void put_pool(struct bytes_writer *writer, const struct pool *pool)
     field_put_bin(writer, slice_borrow(pool->prefix, strlen(pool->prefix)));
 }
 
+static bool read_settings(struct backup *backup, struct slice *encoded)
+{
+    __attribute__((cleanup(cluster_settings_fini))) struct cluster_settings settings = {0};
+    if (!backup_read_settings(backup, &settings) || settings.serial == 0)
+        return !backup->error;
+    *encoded = cluster_settings_encode(&settings);
+    return encoded->owner || backup_fail_memory(backup);
+}
+
 bool setup_take(struct backup *backup, struct slice *encoded)
 {
     const struct map *map = backup->map;
@@ -99,8 +109,12 @@ bool setup_take(struct backup *backup, struct slice *encoded)
     bool is_admin = true;
     if ((backup->port->is_secure && !read_list(backup, &list, &is_admin)) || !is_admin)
         return !backup->error;
+    __attribute__((cleanup(slice_unref))) struct slice settings = {0};
+    if (!read_settings(backup, &settings))
+        return false;
     const struct slice allowed = list ? list->encoded : (struct slice){0};
-    const size_t room_bytes = HEAD_BYTES_MAX + (size_t)map->pool_count * POOL_BYTES_MAX + allowed.bytes;
+    const size_t room_bytes =
+        HEAD_BYTES_MAX + (size_t)map->pool_count * POOL_BYTES_MAX + allowed.bytes + settings.bytes;
     struct buffer *buffer = buffer_create(room_bytes);
     if (!buffer)
         return backup_fail_memory(backup);
@@ -108,7 +122,7 @@ bool setup_take(struct backup *backup, struct slice *encoded)
     uint32_t pool_count = 0;
     for (unsigned i = 0; i < map->pool_count; i++)
         pool_count += map_pool_is_chosen(&map->pools[i], NULL);
-    field_put_array(&writer, 3);
+    field_put_array(&writer, 4);
     field_put_array(&writer, pool_count);
     for (unsigned i = 0; i < map->pool_count; i++) {
         const struct pool pool = present_pool(backup, &map->pools[i]);
@@ -117,6 +131,7 @@ bool setup_take(struct backup *backup, struct slice *encoded)
     }
     field_put_bin_or_nil(&writer, allowed);
     field_put_number(&writer, map_rebuild_after_s(map));
+    field_put_bin_or_nil(&writer, settings);
     CHECK(!writer.failed);
     *encoded = slice_of(buffer, 0, writer.used_bytes);
     return true;
@@ -166,14 +181,19 @@ enum areg_error setup_decode(struct slice encoded, struct cluster_setup *setup)
     field_close_array(&reader);
     const struct slice allowed = field_get_bin_or_nil(&reader, ALLOW_ENCODED_BYTES_MAX, malformed);
     setup->rebuild_after_s = (uint32_t)field_get_number(&reader, UINT32_MAX, malformed);
+    const struct slice settings = field_has_more(&reader)
+                                      ? field_get_bin_or_nil(&reader, SETTINGS_ENCODED_BYTES_MAX, malformed)
+                                      : (struct slice){0};
     field_close_array(&reader);
     if (reader.why)
         return AREG_EINVAL;
-    return allowed.bytes > 0 ? allow_decode(&setup->list, allowed) : AREG_OK;
+    const enum areg_error error = settings.bytes > 0 ? cluster_settings_decode(settings, &setup->settings) : AREG_OK;
+    return !error && allowed.bytes > 0 ? allow_decode(&setup->list, allowed) : error;
 }
 
 void setup_fini(struct cluster_setup *setup)
 {
     allow_unref(setup->list);
     setup->list = NULL;
+    cluster_settings_fini(&setup->settings);
 }

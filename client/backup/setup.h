@@ -6,12 +6,14 @@
 
 #include "client/backup/backup.h"
 #include "core/allow.h"
+#include "core/cluster_settings.h"
 
 struct cluster_setup {
     unsigned pool_count;
     struct pool pools[POOL_COUNT_MAX]; /* without members. `shard_first` is 0 for all those of the cluster file */
     uint32_t rebuild_after_s;          /* see map_rebuild_after_s() */
     struct allow_list *list;           /* one reference; NULL: the cluster has no keys */
+    struct cluster_settings settings;
 };
 
 /** After backup_map(): ask the cluster. `*encoded` is counted, and stays empty without an admin's key. */

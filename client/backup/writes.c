@@ -1,6 +1,7 @@
 #include "client/backup/writes.h"
 
 #include "client/backup/logs.h"
+#include "client/call/object/stored.h"
 #include "core/envelope.h"
 #include "core/floor.h"
 #include "core/minmax.h"
@@ -31,6 +32,19 @@ void writes_skip(struct writes *writes, enum areg_error error, struct slice key,
                    "%s", why);
 }
 
+void writes_skip_missing(struct writes *writes, const struct export_record *record)
+{
+    enum { NAMED_COUNT_MAX = 20 };
+    if (++writes->missing_count > NAMED_COUNT_MAX)
+        writes->backup->report.skipped_count++;
+    else
+        writes_skip(writes, AREG_ECORRUPT, record->key,
+                    record->kind == EXPORT_LOST
+                        ? "it was not written; name the files up to an earlier export that has its value"
+                        : "it was not written, because its value is only in an earlier export; name the full export "
+                          "and each incremental one, or their folder");
+}
+
 /* ---------------------------------------------------------------- one write */
 
 static bool begin_write(struct writes *writes, struct write *write, const struct tag *base)
@@ -56,9 +70,20 @@ static bool begin_read(struct writes *writes, struct write *write, enum client_o
     return access_begin(writes->backup, &write->access, (struct client_op){.kind = kind, .key = write->record.key});
 }
 
+static bool is_check(const struct write *write)
+{
+    return write->rule == WRITE_CHECK_READABLE || write->rule == WRITE_CHECK_BASE;
+}
+
+/* A check reads the name of an object as a register. */
 static bool is_of_object(const struct write *write)
 {
-    return write->record.flags & EXPORT_OBJECTS;
+    return (write->record.flags & EXPORT_OBJECTS) && !is_check(write);
+}
+
+static bool begins_with_stat(const struct write *write)
+{
+    return is_check(write) || (write->rule == WRITE_UNLESS_READABLE && !is_of_object(write));
 }
 
 static bool begin_first_step(struct writes *writes, struct write *write)
@@ -67,7 +92,7 @@ static bool begin_first_step(struct writes *writes, struct write *write)
     if (is_of_object(write))
         return write->rule == WRITE_UNLESS_READABLE ? begin_read(writes, write, CLIENT_GET)
                                                     : object_write_start(writes, write, NULL);
-    if (write->rule == WRITE_UNLESS_READABLE)
+    if (begins_with_stat(write))
         return begin_read(writes, write, CLIENT_STAT);
     if (write->rule == WRITE_UNLESS_LOG)
         return begin_read(writes, write, CLIENT_GET);
@@ -111,13 +136,15 @@ static bool begin_unless_log(struct writes *writes, struct write *write)
 
 static bool has_second_step(const struct write *write)
 {
-    return write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG;
+    return write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG || is_check(write);
 }
 
 static bool begin_second_step(struct writes *writes, struct write *write)
 {
     if (is_of_object(write))
         return object_write_unless_readable(writes, write);
+    if (is_check(write))
+        return write->access.error || begin_read(writes, write, CLIENT_GET);
     return write->rule == WRITE_UNLESS_LOG ? begin_unless_log(writes, write) : begin_unless_readable(writes, write);
 }
 
@@ -173,6 +200,28 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
     writes->warned_pools |= probe.error == AREG_EINVAL ? bit : 0;
 }
 
+static bool is_expected(const struct write *write, struct slice value)
+{
+    __attribute__((cleanup(name_fini))) struct object_name name = {0};
+    if (write->record.flags & EXPORT_OBJECTS)
+        return name_decode(value, &name) == AREG_OK && name.has_manifest;
+    return head_is_base(value, write->record.base);
+}
+
+static bool end_check(struct writes *writes, struct write *write)
+{
+    struct access *found = &write->access;
+    const bool needs_value = write->rule == WRITE_CHECK_BASE || (write->record.flags & EXPORT_OBJECTS);
+    if (access_is_out_of_reach(found))
+        writes_skip(writes, found->error, write->record.key, access_why(found));
+    else if (found->error && found->error != AREG_ENOTFOUND && found->error != AREG_ECORRUPT)
+        return access_fail(writes->backup, found, "read", write->record.key);
+    else if (found->error ||
+             (needs_value && access_join(writes->backup, found) && !is_expected(write, found->pieces[0])))
+        writes_skip_missing(writes, &write->record);
+    return !writes->backup->error;
+}
+
 static bool end_write(struct writes *writes, struct write *write)
 {
     struct backup *backup = writes->backup;
@@ -181,6 +230,8 @@ static bool end_write(struct writes *writes, struct write *write)
         return true;
     if ((access->error == AREG_EUNAVAIL || access->error == AREG_EMAYBE) && !repeat(writes, write))
         return false;
+    if (is_check(write))
+        return end_check(writes, write);
     if (has_met_compaction(write) && !write_on_any_floor(writes, write))
         return false;
     if (access->error == AREG_ECORRUPT && write->rule == WRITE_UNLESS_READABLE && !replace_lost(writes, write))
@@ -225,7 +276,7 @@ static void begin_second_steps(struct writes *writes)
         struct write *write = writes_at(writes, writes->begun);
         if (!has_second_step(write))
             continue;
-        const bool is_read_next = write->rule == WRITE_UNLESS_READABLE && !write->access.error && !is_of_object(write);
+        const bool is_read_next = begins_with_stat(write) && !write->access.error;
         const uint32_t read_bytes = is_read_next ? write->access.value_bytes : 0;
         if (write->access.op.id || (is_read_next && !has_room_to_read(writes, read_bytes)))
             return;

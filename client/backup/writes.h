@@ -13,10 +13,12 @@ enum write_rule {
     WRITE_UNLESS_LOG,      /* keep a value that may be a later head of a log */
     WRITE_ON_BASE,         /* a conditional write */
     WRITE_ON_ABSENCE,      /* the same, where the base is the tag of a key without a value */
+    WRITE_CHECK_READABLE,  /* write nothing, but report a key that has no readable value, */
+    WRITE_CHECK_BASE,      /* or another value than in the earlier export */
 };
 
 struct write {
-    struct export_record record; /* a PUT or a DEL, or any record of an object; its value is counted */
+    struct export_record record; /* a PUT or a DEL, or any record of an object or a check; its value is counted */
     struct key_copy key;
     uint64_t offset; /* of the record in the file */
     enum write_rule rule;
@@ -40,6 +42,7 @@ struct writes {
     uint64_t end;
     uint64_t read_bytes;        /* of all writes in the window */
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
+    uint64_t missing_count;     /* keys of writes_skip_missing() */
     enum areg_error skip_error; /* why the first register or log was skipped */
     uint64_t warned_pools;      /* one bit for each of the cluster file, or bit 0 for the call's pool */
     struct pace pace;
@@ -70,6 +73,8 @@ bool writes_finish(struct writes *writes, uint64_t offset);
 uint64_t writes_first_offset(const struct writes *writes);
 /** Report a register or log that is not imported. */
 void writes_skip(struct writes *writes, enum areg_error error, struct slice key, const char *why);
+/** The same for a key whose value neither the file nor the cluster has. Only the first ones are named. */
+void writes_skip_missing(struct writes *writes, const struct export_record *record);
 void writes_fini(struct writes *writes);
 
 /* These are in import_object.c. */

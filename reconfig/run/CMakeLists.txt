@@ -1,1 +1,1 @@
-areg_folder(PLANTED LIBRARIES areg_reconfig_plan areg_client_health)
+areg_folder(PLANTED LIBRARIES areg_reconfig_plan areg_client_backup areg_client_health)

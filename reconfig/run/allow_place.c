@@ -100,7 +100,7 @@ static enum exit_code store_in_cluster(struct allow_place *place)
             "another change was made at the same time, and overrides this one; see areg-reconfig allow "
             "list, and repeat the command if it is still wanted");
     if (error)
-        return admin_fail_with(admin, exit_code_of(error), "%s; nothing was changed", areg_strerror(error));
+        return admin_fail_with(admin, exit_code_of(error), "%s; nothing was changed", error_sentence(error));
     char lacking[1024] = "";
     for (unsigned i = 0; i < place->view.host_count; i++)
         if (allow_place_lacks(place, i))

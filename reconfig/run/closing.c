@@ -131,7 +131,7 @@ enum exit_code closing_store(const struct closing *closing)
     const struct allow_closing wanted = {.is_closed = closing->closes, .version = allow_next_version(place->view.list)};
     const enum areg_error error = allow_create(&place->changes, NULL, 0, wanted);
     if (error)
-        return admin_fail_with(place->admin, EXIT_CODE_ERROR, "%s; nothing was changed", areg_strerror(error));
+        return admin_fail_with(place->admin, EXIT_CODE_ERROR, "%s; nothing was changed", error_sentence(error));
     const enum exit_code code = allow_place_store(place);
     return code || place->is_file ? code : verify(place, closing->closes ? SECURITY_CLOSED : SECURITY_OPEN);
 }

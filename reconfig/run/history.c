@@ -100,13 +100,17 @@ enum exit_code cluster_history_read_maps(const struct admin *admin, struct clust
     history->has_map = admin_has_map(admin);
     if (history->has_map)
         map_history_read(admin, &history->maps);
-    return history->has_configs && history->shards.unknown_count > 0 ? EXIT_CODE_UNAVAILABLE
-                                                                     : exit_code_of(history->maps.last.error);
+    const enum areg_error error =
+        history->maps.last.error ? history->maps.last.error : settings_history_read(admin, &history->settings);
+    if (error && !history->maps.last.error)
+        admin_warn(admin, "cannot read the cluster's settings: %s", error_sentence(error));
+    return history->has_configs && history->shards.unknown_count > 0 ? EXIT_CODE_UNAVAILABLE : exit_code_of(error);
 }
 
 void cluster_history_fini(struct cluster_history *history)
 {
     map_history_fini(&history->maps);
+    settings_history_fini(&history->settings);
     free(history->lists[0].at);
     free(history->lists[1].at);
     past_fini(&history->past);

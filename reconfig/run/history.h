@@ -1,9 +1,10 @@
-/* `history`: the past and present configurations of each shard, and the kept maps. */
+/* `history`: the past and present configurations of each shard, and the kept maps and settings. */
 #ifndef RECONFIG_RUN_HISTORY_H
 #define RECONFIG_RUN_HISTORY_H
 
 #include "reconfig/run/map_history.h"
 #include "reconfig/run/past.h"
+#include "reconfig/run/settings_access.h"
 
 /** The configurations of one shard, oldest first. */
 struct shard_history {
@@ -20,6 +21,7 @@ struct cluster_history {
     struct shard_history lists[2];
     bool has_map;
     struct map_history maps;
+    struct settings_history settings;
 };
 
 /**

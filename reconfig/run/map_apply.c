@@ -3,6 +3,7 @@
 #include "client/health/findings.h"
 #include "reconfig/plan/map_change.h"
 #include "reconfig/run/map_history.h"
+#include "reconfig/run/settings_access.h"
 
 #include <string.h>
 
@@ -87,7 +88,17 @@ enum exit_code map_undo(struct edit *edit)
     unsigned age = 1;
     while (age < history.count && maps_want_alike(history.at[0], history.at[age], edit->pool_name))
         age++;
-    enum exit_code code;
+    struct settings_undo settings = {.map_serial = age < history.count ? history.at[age - 1]->serial : 0,
+                                     .pool_name = edit->pool_name,
+                                     .reason = edit->flags->reason,
+                                     .is_plan = edit->is_plan};
+    enum exit_code code = history.last.error ? EXIT_CODE_OK : settings_undo_run(edit->admin, &settings);
+    if (code || settings.is_found) {
+        map_history_fini(&history);
+        if (!code)
+            edit->admin->console->show_report(edit->admin, &(struct report){0});
+        return code;
+    }
     if (age < history.count)
         code = run_undo(edit, &(struct undo){history.at[0], history.at[age]});
     else if (history.last.error)

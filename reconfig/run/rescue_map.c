@@ -9,6 +9,7 @@
 #include "core/text/append.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/rescue_advice.h"
+#include "reconfig/run/settings_access.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -302,5 +303,8 @@ enum exit_code rescue_map_write(struct rescue_map *rescue, const struct rescue_c
         rescue->code = admin_fail_with(rescue->admin, EXIT_CODE_UNKNOWN_OUTCOME,
                                        "the map does not show the rescue yet: %s; to complete it, repeat the command",
                                        outcome.detail);
+    if (!rescue->code && view_shows_settings(rescue->view))
+        rescue->code =
+            admin_edit_settings(rescue->admin, (struct settings_edit){.leaps = leaps, .reason = RESCUE_REASON});
     return rescue->code;
 }

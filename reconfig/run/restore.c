@@ -1,16 +1,20 @@
 #include "reconfig/run/restore.h"
 
+#include "client/backup/restore_state.h"
 #include "client/health/summary.h"
 #include "core/minmax.h"
-#include "reconfig/run/allow_place.h"
 #include "reconfig/run/auto_rebuild.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/edit.h"
 #include "reconfig/run/founding.h"
+#include "reconfig/run/settings_access.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-/* ---------------------------------------------------------------- planning the pools */
+/* ---------------------------------------------------------------- planning */
 
 /* The same family on all hosts, with as much of the tolerance as they allow. */
 static struct code shrink(struct code code, unsigned host_count)
@@ -57,56 +61,12 @@ static enum exit_code plan_pool(struct restore *restore, const struct cluster_vi
     return EXIT_CODE_OK;
 }
 
-/* ---------------------------------------------------------------- planning the keys */
-
-static bool is_in_use(const struct admin *admin, const struct cluster_view *view, const struct public_key *key)
+static enum exit_code find_open(struct restore *restore)
 {
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        struct public_key own;
-        if (host_key(host, &own) && public_key_equal(&own, key))
-            return true;
-    }
-    return public_key_equal(&admin->own_key, key);
-}
-
-static bool is_replaced(const struct cluster_view *view, const struct allow_record *former)
-{
-    struct host_id id;
-    struct public_key key;
-    const struct host_asked *host =
-        host_id_parse(former->name, &id) ? hosts_find(view->hosts, view->host_count, &id) : NULL;
-    return former->grant.role == ROLE_HOST && !former->is_removed && host && host_key(host, &key) &&
-           !public_key_equal(&key, &former->key);
-}
-
-static enum key_step step_of_key(const struct admin *admin, const struct cluster_view *view,
-                                 const struct allow_record *former)
-{
-    const struct allow_record *present = allow_find(view->list, &former->key);
-    if (!present)
-        return is_replaced(view, former) ? KEY_STEP_REPLACED : KEY_STEP_STORE;
-    if (present->is_removed)
-        return former->is_removed ? KEY_STEP_NONE : KEY_STEP_REMOVED;
-    if (!former->is_removed && grant_equal(&former->grant, &present->grant))
-        return KEY_STEP_NONE;
-    return is_in_use(admin, view, &former->key) ? KEY_STEP_IN_USE : KEY_STEP_STORE;
-}
-
-static enum exit_code plan_keys(struct restore *restore)
-{
-    const struct allow_list *former = restore->setup->list;
-    struct allow_place place = {.admin = restore->admin};
-    restore->is_secure = restore->admin->inquiry->port->is_secure;
-    if (!former || !restore->is_secure)
-        return EXIT_CODE_OK;
-    restore->key_steps = calloc(former->record_count + 1, sizeof *restore->key_steps);
-    if (!restore->key_steps)
-        return admin_fail(restore->admin, AREG_ENOMEM);
-    const enum exit_code code = allow_place_read(&place);
-    hosts_take_facts(place.view.hosts, place.view.host_count);
-    for (unsigned i = 0; !code && i < former->record_count; i++)
-        restore->key_steps[i] = step_of_key(restore->admin, &place.view, &former->records[i]);
-    allow_place_fini(&place);
+    struct cluster_settings settings;
+    const enum exit_code code = admin_read_settings(restore->admin, &settings);
+    restore->open_id = restore_state_of(&settings).open_id;
+    cluster_settings_fini(&settings);
     return code;
 }
 
@@ -130,7 +90,9 @@ enum exit_code restore_plan(struct restore *restore)
         restore->has_data |= usage_of(&view, &map->pools[i].pool).key_count > 0;
     view_drop(&view);
     map_unref(map);
-    return code ? code : plan_keys(restore);
+    if (!code)
+        code = find_open(restore);
+    return code ? code : restore_plan_keys(restore);
 }
 
 void restore_fini(struct restore *restore)
@@ -166,7 +128,7 @@ static enum exit_code change_pool(struct edit *edit)
                                   map_edit_set_kind(&edit->made, pool->name, pool->kind));
 }
 
-enum exit_code restore_pools(struct restore *restore)
+static enum exit_code make_pools(struct restore *restore)
 {
     enum exit_code code = EXIT_CODE_OK;
     for (const struct restored_pool *pool = restore->pools; !code && pool < restore->pools + restore->setup->pool_count;
@@ -191,41 +153,109 @@ static enum exit_code compact_pools(struct edit *edit)
     return EXIT_CODE_OK;
 }
 
-/* ---------------------------------------------------------------- the allow-list */
+/* ---------------------------------------------------------------- edits of the settings */
 
-/* The records get a version of this cluster, so that they override those of its files. */
-static enum areg_error make_changes(const struct restore *restore, struct allow_place *place)
+static enum areg_error put_id(struct cluster_settings *settings, struct settings_field field, uint64_t export_id)
 {
-    const struct allow_list *former = restore->setup->list;
-    struct allow_record *records = calloc(former->record_count + 1, sizeof *records);
-    unsigned count = 0;
-    if (!records)
-        return AREG_ENOMEM;
-    for (unsigned i = 0; i < former->record_count; i++) {
-        /* The plan may be hours old, and an admin may have removed the key since. */
-        if (restore->key_steps[i] != KEY_STEP_STORE ||
-            step_of_key(restore->admin, &place->view, &former->records[i]) != KEY_STEP_STORE)
-            continue;
-        records[count] = former->records[i];
-        records[count++].version = allow_next_version(place->view.list);
-    }
+    field.value[0] = 0;
+    if (export_id != 0)
+        snprintf(field.value, sizeof field.value, "%016" PRIx64, export_id);
+    return cluster_settings_put(settings, &field);
+}
+
+static enum areg_error put_state(struct cluster_settings *settings, const void *arg)
+{
+    const struct restore_state *state = arg;
     const enum areg_error error =
-        count > 0 ? allow_create(&place->changes, records, count, (struct allow_closing){0}) : AREG_OK;
-    free(records);
+        put_id(settings, cluster_settings_get(settings, FIELD_RESTORE_OPEN, NULL), state->open_id);
+    return error ? error
+                 : put_id(settings, cluster_settings_get(settings, FIELD_RESTORE_DONE, NULL), state->restored_id);
+}
+
+/* A field of a pool goes to the pool of that name, which may have another number here. */
+static bool find_owner(const struct restore *restore, struct settings_field *field)
+{
+    const struct map *map = restore->admin->inquiry->map;
+    const struct cluster_setup *setup = restore->setup;
+    if (field->scope != SCOPE_POOL)
+        return field->scope != SCOPE_STATE && !settings_field_is_orphan(field, map);
+    const struct map_pool *present = map_pool_named(map, field->owner.name);
+    for (const struct pool *former = setup->pools; present && former < setup->pools + setup->pool_count; former++) {
+        if (strcmp(former->name, field->owner.name) == 0 &&
+            shard_pool_number(former->shard_first) == field->owner.pool_number) {
+            field->owner.pool_number = shard_pool_number(present->pool.shard_first);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A restore of other files that has begun meanwhile stays open. */
+static enum areg_error complete(struct cluster_settings *settings, const void *arg)
+{
+    const struct restore *restore = arg;
+    const struct restore_state state = restore_state_of(settings);
+    if (state.is_open && state.open_id != restore->export_id)
+        return AREG_ESTALE;
+    struct settings_field field;
+    enum areg_error error = put_state(settings, &(struct restore_state){.restored_id = restore->export_id});
+    for (size_t offset = 0; !error && cluster_settings_next(&restore->setup->settings, &offset, &field);)
+        if (find_owner(restore, &field))
+            error = cluster_settings_put(settings, &field);
     return error;
 }
 
-static enum exit_code store_keys(const struct restore *restore)
+static enum areg_error abandon(struct cluster_settings *settings, const void *arg)
 {
-    struct allow_place place = {.admin = restore->admin};
-    enum exit_code code = allow_place_read(&place);
-    hosts_take_facts(place.view.hosts, place.view.host_count);
+    (void)arg;
+    return put_id(settings, cluster_settings_get(settings, FIELD_RESTORE_OPEN, NULL), 0);
+}
+
+enum exit_code restore_abandon(struct admin *admin)
+{
+    struct map *map = NULL;
+    struct cluster_view view;
+    enum exit_code code = admin_survey(admin, &map, &view);
     if (!code)
-        code = admin_fail(restore->admin, make_changes(restore, &place));
-    if (!code && place.changes)
-        code = allow_place_store(&place);
-    allow_place_fini(&place);
+        code = hosts_check_admin(admin, view.hosts, view.host_count);
+    if (!code && map->serial > 0)
+        code = admin_edit_settings(admin, (struct settings_edit){.change = abandon, .reason = "restore --abandon"});
+    view_drop(&view);
+    map_unref(map);
     return code;
+}
+
+/* ---------------------------------------------------------------- the steps */
+
+static enum exit_code found_map(struct admin *admin)
+{
+    struct map *map = NULL;
+    struct cluster_view view;
+    struct problems problems = {0};
+    enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code && map->serial == 0) {
+        founding_check(&view, &problems);
+        code = problems_fail(admin, &problems, "nothing was changed");
+        code = code ? code : founding_run(admin, map);
+    }
+    view_drop(&view);
+    map_unref(map);
+    return code;
+}
+
+enum exit_code restore_begin(struct restore *restore)
+{
+    const struct restore_state state = {.open_id = restore->export_id};
+    inquiry_renew(restore->admin->inquiry);
+    enum exit_code code = found_map(restore->admin);
+    if (!code)
+        code = admin_edit_settings(restore->admin,
+                                   (struct settings_edit){.change = put_state, .arg = &state, .reason = "restore"});
+    if (!code)
+        code = restore_store_keys(restore, KEY_STEP_OVERRIDE);
+    if (!code && restore->closes)
+        code = restore_close_cluster(restore);
+    return code ? code : make_pools(restore);
 }
 
 enum exit_code restore_finish(struct restore *restore)
@@ -240,7 +270,13 @@ enum exit_code restore_finish(struct restore *restore)
         admin_say(restore->admin, "compacting the transactional pools, so that tokens keep rising");
         code = run_edit(restore, (struct edit){.make = compact_pools});
     }
-    if (!code && restore->key_steps)
-        code = store_keys(restore);
-    return code || setup->rebuild_after_s == 0 ? code : auto_rebuild_set(restore->admin, setup->rebuild_after_s);
+    if (!code && setup->rebuild_after_s > 0)
+        code = auto_rebuild_set(restore->admin, setup->rebuild_after_s);
+    if (!code)
+        code = restore_store_keys(restore, KEY_STEP_ADMIT);
+    inquiry_update_map(restore->admin->inquiry);
+    if (!code)
+        code = admin_edit_settings(restore->admin,
+                                   (struct settings_edit){.change = complete, .arg = restore, .reason = "restore"});
+    return code ? code : restore_store_keys(restore, KEY_STEP_OWN);
 }

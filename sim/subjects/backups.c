@@ -392,7 +392,7 @@ static void restore(struct operator_state *state, struct site *site)
 /* ---------------------------------------------------------------- after a disaster */
 
 /* The manual's way to fill holes and missing keys, with the newest file first. */
-#define FILL_FLAGS (AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE)
+#define FILL_FLAGS (AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE | AREG_IMPORT_MORE_FILES)
 
 void operator_try_to_fill(struct operator_state *state)
 {

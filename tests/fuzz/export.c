@@ -22,6 +22,17 @@ static void check_setup(struct slice bytes)
     setup_fini(&setup);
 }
 
+static void check_settings(struct slice bytes)
+{
+    struct cluster_settings settings;
+    if (cluster_settings_decode(bytes, &settings) != AREG_OK)
+        return;
+    struct slice again = cluster_settings_encode(&settings);
+    CHECK(slice_equal(again, bytes));
+    slice_unref(&again);
+    cluster_settings_fini(&settings);
+}
+
 /* An accepted record is written again with the same content. */
 static void check_record(struct slice bytes)
 {
@@ -82,6 +93,7 @@ static void mend_checksums(uint8_t *at, size_t bytes)
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
     check_setup(slice_borrow(at, bytes));
+    check_settings(slice_borrow(at, bytes));
     check_record(slice_borrow(at, bytes));
     check_file(slice_borrow(at, bytes));
     uint8_t *mended = malloc(bytes + 1);

@@ -22,7 +22,9 @@ struct import {
     bool is_list;
     bool is_json;
     bool is_of_chain;
-    uint64_t found; /* see note_value(); with --list: 1 if anything was printed */
+    uint64_t found;         /* see note_value(); with --list: 1 if anything was printed */
+    uint64_t found_in_pool; /* the same for `listed_pool`, */
+    uint64_t found_unnamed; /* and for the pools of the cluster file */
 };
 
 static bool is_part(const struct areg_import_options *options)
@@ -88,12 +90,9 @@ static void print_outcome(const struct import *import, const struct areg_backup_
         print_check(report, error);
     else if (!import->is_check && !(import->is_list && import->listed_pool))
         call_say(call, "%s %s", import->is_list ? "listed" : "imported", backup_summary(report, line));
-    if (!import->client || import->is_of_chain || report->unchanged_count == 0)
-        return;
-    if (options->flags & AREG_IMPORT_KEEP_EXISTING)
-        call_say(call, "the values of unchanged registers are only in earlier exports; to repair those, too, "
-                       "import the earlier ones with --keep-existing --force");
-    else if (is_part(options) && (options->flags & AREG_IMPORT_FORCE))
+    /* The library checks the unchanged keys of all other imports that skip the order. */
+    if (import->client && !import->is_of_chain && report->unchanged_count > 0 && !is_part(options) &&
+        options->flags == AREG_IMPORT_FORCE)
         call_warn(call, "warning: the unchanged keys were not written, since their values are only in earlier exports");
 }
 
@@ -158,11 +157,26 @@ static void note_value(const struct areg_export_entry *entry, void *arg)
     const struct areg_import_options *options = &import->options;
     if (strcmp(entry->state, "deleted") == 0)
         return;
-    import->found |= options->key_count == 0;
+    uint64_t found = options->key_count == 0;
     for (size_t i = 0; i < options->key_count; i++)
         if (options->keys[i].key_bytes == entry->key_bytes &&
             memcmp(options->keys[i].key, entry->key, entry->key_bytes) == 0)
-            import->found |= UINT64_C(1) << i;
+            found |= UINT64_C(1) << i;
+    import->found |= found;
+    import->found_in_pool |= import->listed_pool && strcmp(entry->pool, import->listed_pool) == 0 ? found : 0;
+    import->found_unnamed |= entry->pool[0] ? 0 : found;
+}
+
+/* A pool gets the file's only pool, or the one of its name, or else those of the cluster file. */
+static uint64_t found_values(const struct import *import, const struct areg_backup_report *report)
+{
+    char names[sizeof report->named_pools + 2];
+    char name[sizeof report->pool + 2];
+    if (!import->listed_pool || report->pool[0])
+        return import->found;
+    snprintf(names, sizeof names, " %s ", report->named_pools);
+    snprintf(name, sizeof name, " %s ", import->listed_pool);
+    return strstr(names, name) ? import->found_in_pool : import->found_unnamed;
 }
 
 /* Nobody restores a part in order to delete it. The last file of a chain has a record of every key. */
@@ -175,12 +189,13 @@ static enum exit_code check_part(struct import *import, const char *path)
     options.each = note_value;
     const enum areg_error error = areg_import_check(path, &options, &report);
     const uint64_t all = (UINT64_C(1) << (options.key_count ? options.key_count : 1)) - 1;
-    if (import->found == all || (error && error != AREG_ENOTFOUND))
+    if (found_values(import, &report) == all || (error && error != AREG_ENOTFOUND))
         return EXIT_CODE_OK;
     return call_fail(import->call, EXIT_CODE_NOT_FOUND,
                      "%s%s; nothing was written. To see what a file has, use --list, and name the files up to one "
                      "that has it",
-                     error ? report.detail : path, error ? "" : " has only the deletion of what was chosen");
+                     error ? report.detail : path,
+                     error ? "" : " has only the deletion of what was chosen, or has it in another pool");
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -195,28 +210,84 @@ static enum exit_code fail_import(const struct import *import, const struct areg
                            remedy);
 }
 
+/* Where the file was not named, or only some of it was wanted, to have imported all of it is not enough. */
+static enum exit_code check_result(const struct import *import, const struct backup_files *files,
+                                   const struct areg_backup_report *report)
+{
+    const struct areg_import_options *options = &import->options;
+    const bool has_gaps = report->unreadable_count > 0 || (report->missing_shard_count > 0 && options->key_count == 0);
+    if (has_gaps && (files->folder || is_part(options)) && !(options->flags & AREG_IMPORT_KEEP_EXISTING))
+        return call_fail(
+            import->call, EXIT_CODE_STOPPED,
+            "the last export lacks data, so some keys may be missing, or have the values of an earlier file");
+    if (is_part(options) && !has_gaps &&
+        report->value_count + report->kept_count + report->unchanged_count + report->resumed_count == 0)
+        return call_fail(import->call, EXIT_CODE_NOT_FOUND,
+                         "the export has only the deletion of what was chosen; import an earlier one that has a value");
+    return EXIT_CODE_OK;
+}
+
+/* To stop after a file with skipped keys would leave the old values of all others. */
+static enum exit_code import_forwards(struct import *import, const struct backup_files *files, enum areg_error *error)
+{
+    const uint64_t flags = import->options.flags;
+    struct areg_backup_report report = {0};
+    enum exit_code code = EXIT_CODE_OK;
+    for (size_t i = 0; i < files->count; i++) {
+        const bool is_newest = i == files->count - 1;
+        import->options.flags =
+            flags | (import->is_of_chain && !is_newest ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0);
+        *error = import_file(import, files->paths[i], &report);
+        if (*error && (*error != AREG_ENOTFOUND || is_newest))
+            code = fail_import(import, &report, *error);
+        if (!backup_has_reached_end(&report, *error) || (report.damage_count > 0 && import->client))
+            break;
+    }
+    return code || !import->client ? code : check_result(import, files, &report);
+}
+
 /*
- * To stop after a file with skipped keys would leave the old values of all others. With --keep-existing, the first
- * value that is written stays, so a chain goes backwards.
+ * With --keep-existing, the first value that is written stays, so a chain goes backwards. The gaps that one file leaves
+ * may be filled by the next. So they count only in the last of several passes.
  */
+static enum exit_code import_backwards(struct import *import, const struct backup_files *files, enum areg_error *error)
+{
+    enum { PASS_COUNT_MAX = 3 }; /* for a log's part, for the large records that it names, and for the check */
+    const uint64_t flags = import->options.flags | AREG_IMPORT_FORCE;
+    enum exit_code code = EXIT_CODE_OK;
+    bool has_gaps = true;
+    bool is_last = false;
+    for (unsigned pass = 1; has_gaps && !code; pass++) {
+        uint64_t written_count = 0;
+        has_gaps = false;
+        if (pass > 1)
+            call_say(import->call, "reading the files again, to find the gaps that remain");
+        for (size_t i = files->count; i-- > 0;) {
+            struct areg_backup_report report;
+            const bool is_newest = i == files->count - 1;
+            import->options.flags = flags | (is_newest ? 0 : AREG_IMPORT_SKIP_POOLS) |
+                                    (i == 0 || (is_newest && pass > 1) ? 0 : AREG_IMPORT_MORE_FILES);
+            *error = import_file(import, files->paths[i], &report);
+            const bool may_be_filled = *error == AREG_ECORRUPT && report.id && report.damage_count == 0 && !is_last;
+            has_gaps |=
+                may_be_filled || (pass == 1 && is_newest && report.unreadable_count > 0 && is_part(&import->options));
+            written_count += report.value_count;
+            if (*error && !may_be_filled && (*error != AREG_ENOTFOUND || is_newest))
+                code = fail_import(import, &report, *error);
+            if (!backup_has_reached_end(&report, *error))
+                return code;
+        }
+        is_last = written_count == 0 || pass + 1 == PASS_COUNT_MAX;
+    }
+    return code;
+}
+
 static enum exit_code import_files(struct import *import, const struct backup_files *files, bool is_chain)
 {
     const bool is_backwards = is_chain && import->client && (import->options.flags & AREG_IMPORT_KEEP_EXISTING);
-    const uint64_t flags = import->options.flags | (is_backwards ? AREG_IMPORT_FORCE : 0);
-    struct areg_backup_report report;
     enum areg_error error = AREG_OK;
-    enum exit_code code = EXIT_CODE_OK;
     import->is_of_chain = is_chain;
-    for (size_t i = 0; i < files->count; i++) {
-        const size_t position = is_backwards ? files->count - 1 - i : i;
-        const bool is_newest = position == files->count - 1;
-        import->options.flags = flags | (is_chain && !is_newest ? AREG_IMPORT_SKIP_POOLS : 0);
-        error = import_file(import, files->paths[position], &report);
-        if (error && (error != AREG_ENOTFOUND || is_newest))
-            code = fail_import(import, &report, error);
-        if (!backup_has_reached_end(&report, error) || (report.damage_count > 0 && import->client && !is_backwards))
-            break;
-    }
+    enum exit_code code = (is_backwards ? import_backwards : import_forwards)(import, files, &error);
     if (!code && import->listed_pool && import->is_list && !import->found)
         code = call_fail(import->call, EXIT_CODE_NOT_FOUND, "there is no such key in a pool of that name");
     return cli_leave_backup(import->call, import->client, error, code);
@@ -229,6 +300,8 @@ static enum exit_code find_and_import(struct import *import)
     char why[WHY_TEXT_BYTES];
     const enum areg_error error = backup_files_of_words(&files, call->words, call->word_count, why);
     enum exit_code code = error ? call_fail_error(call, error, "%s", why) : EXIT_CODE_OK;
+    if (!code && files.warning[0])
+        call_warn(call, "warning: %s", files.warning);
     if (!code && files.count > 1 && call->flags.json && !import->is_list)
         code = call_fail_usage(call, "--json takes one file at a time");
     const bool writes = !import->is_check && !import->is_list;
@@ -317,7 +390,10 @@ const struct command command_import = {
         "With --keep-existing, a chain is imported backwards, so that the newest value counts.\n"
         "With --prefix, --key or --bucket, all other keys stay as they are; exit code 3 means that the last file\n"
         "has no value there. --to needs the value keys of encrypted values. An import never changes pools or\n"
-        "the allow-list: \"areg-reconfig restore\" does.",
+        "the allow-list: \"areg-reconfig restore\" does.\n\n"
+        "A part, or --keep-existing, fails if a value is only in an earlier export (exit code 1), or if an object's\n"
+        "bucket is missing (5). A part or a FOLDER exits with 12 if the last file lacks data. While an import of\n"
+        "everything is unfinished, \"areg backup\" refuses the cluster.",
     .examples = "  areg import --check sunday.areg\n"
                 "  areg import sunday.areg monday.areg\n"
                 "  areg import sunday.areg --list --prefix users/\n"

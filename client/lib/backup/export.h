@@ -1,5 +1,5 @@
 /*
- * What `areg-reconfig scrub` and `restore` need of export and import, beyond areg.h.
+ * What `areg-reconfig` needs of export and import, beyond areg.h.
  */
 #ifndef CLIENT_LIB_BACKUP_EXPORT_H
 #define CLIENT_LIB_BACKUP_EXPORT_H
@@ -17,5 +17,11 @@ enum areg_error export_check(struct areg_client *client, const struct areg_expor
                              struct areg_backup_report *report) MUST_USE;
 /** Read only the header of an export. `*setup` is counted (client/backup/setup.h), and empty if the file has none. */
 enum areg_error export_read_setup(const char *path, struct slice *setup, struct areg_backup_report *report) MUST_USE;
+
+struct restore_state;
+
+/** restore_state_add_import() and restore_state_abandon_imports(). */
+enum areg_error import_find_open(struct areg_client *client, uint32_t timeout_ms, struct restore_state *state) MUST_USE;
+enum areg_error import_abandon(struct areg_client *client, struct areg_backup_report *report) MUST_USE;
 
 #endif

@@ -2,6 +2,7 @@
  * The functions of areg.h for export and import: they check the options, open the files, and run the procedure.
  */
 #include "client/backup/procedures.h"
+#include "client/backup/restore_state.h"
 #include "client/lib/backup/export.h"
 #include "client/lib/backup/files.h"
 #include "client/lib/backup/spool.h"
@@ -106,7 +107,8 @@ enum areg_error areg_import(struct areg_client *client, const char *path, const 
     struct areg_import_options chosen = {0};
     const struct options_size size = {sizeof chosen, offsetof(struct areg_import_options, prefix)};
     take_options(&own.backup, &chosen, size, options);
-    if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE | AREG_IMPORT_SKIP_POOLS))
+    if (chosen.flags &
+        ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE | AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES))
         backup_fail(&own.backup, AREG_EINVAL, "a flag needs a later release of the library");
     const struct import_request request = {
         .source = &input.source,
@@ -131,6 +133,22 @@ enum areg_error export_read_setup(const char *path, struct slice *setup, struct 
     *setup = (struct slice){0};
     if (handle_backup_begin(&own, 0, NULL, NULL, NULL) && file_source_open(&input, &own, path, -1))
         backup_import(&own.backup, &(struct import_request){.source = &input.source, .setup = setup});
+    return handle_backup_end(&own, report);
+}
+
+enum areg_error import_find_open(struct areg_client *client, uint32_t timeout_ms, struct restore_state *state)
+{
+    __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
+    if (handle_backup_begin(&own, timeout_ms, NULL, NULL, NULL))
+        restore_state_add_import(&own.backup, state);
+    return handle_backup_end(&own, NULL);
+}
+
+enum areg_error import_abandon(struct areg_client *client, struct areg_backup_report *report)
+{
+    __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
+    if (handle_backup_begin(&own, 0, NULL, NULL, NULL))
+        restore_state_abandon_imports(&own.backup);
     return handle_backup_end(&own, report);
 }
 

@@ -85,6 +85,8 @@ static void print_history_json(const struct admin *admin, struct cluster_history
     json_end_array(&json);
     if (history->has_map)
         map_history_print(&history->maps, &json);
+    if (history->has_map)
+        settings_history_print(&history->settings, &json);
     json_end_document(&json);
 }
 
@@ -99,6 +101,8 @@ static enum exit_code show(const struct admin *admin, struct cluster_history *hi
         print_history_json(admin, history);
     else if (history->has_map)
         map_history_print(&history->maps, NULL);
+    if (!call->flags.json)
+        settings_history_print(&history->settings, NULL);
     if (history->maps.last.error)
         call_warn(call, "cannot read the maps: %s; for the next step, run: areg-reconfig status",
                   history->maps.last.detail);
@@ -132,7 +136,8 @@ const struct command command_history = {
     .text = "List the configurations of each shard. Hosts keep the first one and the latest 128. Older ones, and those "
             "that\n"
             "hosts of release 0.0.1 have not kept, are listed if the change was made from this machine.\n\n"
-            "With a map, list its latest 128 edits; --verbose adds the configurations that the hosts still have.",
+            "With a map, list its latest 128 edits, and those of the cluster's settings. --verbose adds the\n"
+            "configurations that the hosts still have.",
     .examples = "  areg-reconfig history\n"
                 "  areg-reconfig history meta --json\n",
     .word_count_max = 1,

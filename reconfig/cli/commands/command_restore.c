@@ -16,7 +16,9 @@ struct job {
     struct backup_files files;
     struct cluster_setup setup;
     struct restore restore;
-    bool is_incomplete; /* the last file lacks data */
+    bool is_incomplete;  /* the last file lacks data */
+    bool has_whole_file; /* some file of the chain lacks none */
+    const char *flaw;    /* what else is wrong with the last file; NULL: nothing */
 };
 
 /* ---------------------------------------------------------------- the files */
@@ -34,10 +36,11 @@ static enum areg_error read_file(struct job *job, size_t position, struct areg_c
 {
     const char *path = job->files.paths[position];
     struct backup_display display = backup_display_begin(job->call, client, path);
-    const struct areg_import_options options = {.flags = position + 1 < job->files.count ? AREG_IMPORT_SKIP_POOLS : 0,
-                                                .progress = backup_display_progress,
-                                                .problem = client ? show_problem : NULL,
-                                                .arg = &display};
+    const struct areg_import_options options = {
+        .flags = position + 1 < job->files.count ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0,
+        .progress = backup_display_progress,
+        .problem = client ? show_problem : NULL,
+        .arg = &display};
     *report = (struct areg_backup_report){.struct_bytes = sizeof *report};
     const enum areg_error error =
         client ? areg_import(client, path, &options, report) : areg_import_check(path, &options, report);
@@ -64,14 +67,34 @@ static enum exit_code check_chain(struct job *job)
                              path, i > 0 ? job->files.paths[i - 1] : "a full export");
         escape_print_message(stdout, path);
         printf(": %s\n", backup_summary(&report, line));
+        job->is_incomplete = report.missing_shard_count > 0 || report.unreadable_count > 0;
+        job->has_whole_file |= !job->is_incomplete;
     }
-    job->is_incomplete = report.missing_shard_count > 0 || report.unreadable_count > 0;
+    job->restore.export_id = report.id;
+    if (report.flags & AREG_EXPORT_HALF_RESTORED)
+        job->flaw = "is an export of a half-restored cluster";
+    else if (report.missing_instant_count > 0)
+        job->flaw = "has no single instant of a busy pool, so it may hold half of a transaction";
+    if (job->flaw)
+        printf("warning: the last file %s; to avoid that, name the files up to the last complete one\n", job->flaw);
     if (job->is_incomplete)
         printf("warning: the last file lacks %" PRIu64 " shards and %" PRIu64
                " unreadable registers; an earlier export "
                "may have them\n",
                report.missing_shard_count, report.unreadable_count);
     return EXIT_CODE_OK;
+}
+
+/* A backup of a release before 0.4.0 may have added the half-restored cluster to the folder. */
+static enum exit_code check_open(const struct job *job)
+{
+    const struct restore *restore = &job->restore;
+    if (!job->files.folder || restore->open_id == 0 || restore->open_id == restore->export_id)
+        return EXIT_CODE_OK;
+    return call_fail(job->call, EXIT_CODE_CONFLICT,
+                     "the restore of export %016" PRIx64 " is unfinished, but the folder now ends with another one, "
+                     "which may have only half of the data; nothing was changed. Name the files instead of the folder",
+                     restore->open_id);
 }
 
 static enum exit_code read_setup(struct job *job)
@@ -116,17 +139,31 @@ static void print_pool(const struct restored_pool *pool)
 static void print_key(const struct allow_record *record, enum key_step step)
 {
     char key[PUBLIC_KEY_TEXT_BYTES];
-    const bool is_refused = step == KEY_STEP_REMOVED || (record->is_removed && step != KEY_STEP_IN_USE);
-    static const char *const verbs[] = {
-        [KEY_STEP_NONE] = "keep", [KEY_STEP_STORE] = "admit", [KEY_STEP_IN_USE] = "keep", [KEY_STEP_REPLACED] = "omit"};
+    const bool is_refused = step == KEY_STEP_REMOVED || record->is_removed;
+    static const char *const verbs[] = {[KEY_STEP_NONE] = "keep",
+                                        [KEY_STEP_OVERRIDE] = "admit",
+                                        [KEY_STEP_ADMIT] = "admit",
+                                        [KEY_STEP_OWN] = "admit",
+                                        [KEY_STEP_REPLACED] = "omit"};
     printf("  %-8s %.16s  ", is_refused ? "refuse" : verbs[step], public_key_print(&record->key, key));
     grant_print(stdout, record);
-    if (step == KEY_STEP_IN_USE)
-        printf("; warning: the export %s it, but it is in use here",
-               record->is_removed ? "has removed" : "has changed");
+    if (step == KEY_STEP_OWN)
+        fputs("; warning: this is your key, so you will need another admin's afterwards", stdout);
     if (step == KEY_STEP_REPLACED)
         fputs("; that host has another key here", stdout);
     puts(step == KEY_STEP_REMOVED ? "; this cluster has removed it" : "");
+}
+
+static void print_settings(const struct cluster_settings *settings)
+{
+    struct settings_field field;
+    char text[SETTINGS_CHANGE_TEXT_BYTES];
+    for (size_t offset = 0; cluster_settings_next(settings, &offset, &field);) {
+        if (field.scope == SCOPE_STATE)
+            continue;
+        escape_print_message(stdout, settings_change_print(&field, text));
+        putchar('\n');
+    }
 }
 
 static void print_plan(const struct restore *restore)
@@ -142,6 +179,9 @@ static void print_plan(const struct restore *restore)
         print_key(&setup->list->records[i], restore->key_steps[i]);
     if (setup->list && !restore->is_secure)
         puts("warning: the export has an allow-list, but this command has no key, so it restores none");
+    if (restore->closes)
+        puts("security: closes the cluster to clients without a key");
+    print_settings(&setup->settings);
     if (setup->rebuild_after_s > 0)
         printf("automatic rebuild: on, after %s\n", units_print_age(setup->rebuild_after_s, time));
     if (restore->has_data)
@@ -159,7 +199,7 @@ static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
     char line[BACKUP_SUMMARY_BYTES];
     for (size_t i = 0; i < job->files.count; i++) {
         const enum areg_error error = read_file(job, i, admin->client, &report);
-        if (!backup_has_reached_end(&report, error)) {
+        if (!backup_has_reached_end(&report, error) || report.damage_count > 0) {
             const enum exit_code code = call_fail_error(job->call, error, "%s; the restore is incomplete%s",
                                                         report.detail, backup_how_to_continue(error));
             backup_display_pass_signal(error);
@@ -173,18 +213,34 @@ static enum exit_code import_chain(struct job *job, enum exit_code *skipped)
     return EXIT_CODE_OK;
 }
 
+/* An import of other files would find no value that the chain's own earlier files have not brought. */
+static enum exit_code report_gaps(const struct job *job)
+{
+    if (job->has_whole_file)
+        return call_fail(job->call, EXIT_CODE_STOPPED,
+                         "the last export lacks data; these keys have the values of the files before it, and their "
+                         "later changes are lost");
+    return call_fail(job->call, EXIT_CODE_STOPPED,
+                     "the export lacks data. To fill in older values, and also keys that were deleted since, name an "
+                     "earlier full export and each of its incremental ones: areg import --keep-existing FILE...");
+}
+
 static enum exit_code carry_out(struct job *job)
 {
     enum exit_code skipped = EXIT_CODE_OK;
-    enum exit_code code = restore_pools(&job->restore);
+    enum exit_code code = restore_begin(&job->restore);
     if (!code)
         code = import_chain(job, &skipped);
     if (!code)
         code = restore_finish(&job->restore);
-    if (!code && !skipped && job->is_incomplete)
-        skipped = call_fail(job->call, EXIT_CODE_STOPPED,
-                            "the export lacks data; to fill in older values, import an earlier one with: areg import "
-                            "--keep-existing FILE...");
+    if (!code && job->restore.changes_own_key)
+        call_warn(job->call,
+                  "warning: the exported cluster had removed or changed your key, and now this one has, too. Use "
+                  "another admin's key; if you have none, add a new one to a host's allow file, and send SIGHUP");
+    if (!code && job->is_incomplete)
+        skipped = report_gaps(job);
+    if (!code && job->flaw)
+        skipped = call_fail(job->call, EXIT_CODE_STOPPED, "the last file %s", job->flaw);
     if (!code)
         printf("restored: the pools, %s%s\n", job->restore.key_steps ? "the allow-list, and " : "and ",
                skipped ? "the data except for what is named above" : "the data");
@@ -197,10 +253,14 @@ static enum exit_code plan_and_restore(struct job *job, bool is_confirmed)
     char why[WHY_TEXT_BYTES];
     const enum areg_error error = backup_files_of_words(&job->files, call->words, call->word_count, why);
     enum exit_code code = error ? call_fail_error(call, error, "%s", why) : read_setup(job);
+    if (!code && job->files.warning[0])
+        call_warn(call, "warning: %s", job->files.warning);
     if (!code)
         code = restore_plan(&job->restore);
     if (!code)
         code = check_chain(job);
+    if (!code)
+        code = check_open(job);
     if (code)
         return code;
     print_plan(&job->restore);
@@ -208,20 +268,41 @@ static enum exit_code plan_and_restore(struct job *job, bool is_confirmed)
                         : call_fail(call, EXIT_CODE_REFUSED, "nothing was changed; to carry out this plan, add --yes");
 }
 
+static enum exit_code abandon(struct call *call)
+{
+    struct admin *admin = call->own;
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    const enum exit_code code = restore_abandon(admin);
+    if (code)
+        return code;
+    const enum areg_error error = import_abandon(admin->client, &report);
+    if (error)
+        return call_fail_error(call, error, "%s%s", report.detail, backup_how_to_continue(error));
+    puts("no restore or import is open any more; the pools, the data and the allow-list stay as they are");
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code run_restore(struct call *call)
 {
     struct admin *admin = call->own;
     bool is_confirmed = false;
+    bool abandons = false;
     const char *code_text = NULL;
     struct code small_code = {0};
     const struct flag flags[] = {
         {"yes", 0, FLAG_SWITCH, &is_confirmed, NULL, "carry out the plan, and admit its keys", 0, 0},
         {"code", 0, FLAG_TEXT, &code_text, "CODE",
          "for pools whose code needs more hosts (default: their present code, else a smaller one)", 0, 0},
+        {"abandon", 0, FLAG_SWITCH, &abandons, NULL,
+         "give up an unfinished restore or import, and keep the data as it is", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
+    if (abandons == (call->word_count > 0))
+        return call_fail_usage(call, "name the files or the folder to restore, or give only --abandon");
+    if (abandons)
+        return abandon(call);
     if (code_text && code_parse(code_text, &small_code) != AREG_OK)
         return call_fail_usage(call, "\"%s\" is not a code, like ec:2+1 or repl:3", code_text);
     struct job *job = calloc(1, sizeof *job);
@@ -239,20 +320,22 @@ static enum exit_code run_restore(struct call *call)
 
 const struct command command_restore = {
     .name = "restore",
-    .synopsis = "restore [FLAG...] FILE...|FOLDER",
+    .synopsis = "restore [FLAG...] FILE...|FOLDER|--abandon",
     .summary = "fill a new cluster from exports: pools, data and keys",
     .text =
         "Give a new cluster the pools, the data and the allow-list of an admin's export. Name the full export and\n"
         "each incremental one, or a FOLDER of \"areg backup\" for its newest chain. The set-up is that of the last "
         "file.\n\n"
         "Without --yes, it only checks the files, and shows the pools and whom it will admit. An export is not\n"
-        "signed, so read that list. Keys that were removed before the export stay refused, unless this command or a\n"
-        "running host uses them. Keys are admitted last. To continue an interrupted restore, repeat the command.\n\n"
-        "Exit code: 0 done, 3 the export has no set-up, 5 the files do not form a chain, 9 --yes is missing,\n"
-        "12 done, but the export lacks data; else as for \"areg import\".",
+        "signed, so read that list. Keys that were removed before the export stay refused, also the key of this\n"
+        "command. A host that runs with such a key must get a new one first. The other keys are admitted last.\n\n"
+        "To continue an interrupted restore, repeat the command. Until it is complete or abandoned, status shows it,\n"
+        "and \"areg backup\" refuses the cluster.\n\n"
+        "Exit code: 0 done, 3 the export has no set-up, 5 the files do not form a chain, 9 --yes is missing, or a "
+        "host\n"
+        "has a removed key, 12 done, but the export lacks data; else as for \"areg import\".",
     .examples = "  areg-reconfig restore /var/lib/areg-backup\n"
                 "  areg-reconfig restore sunday.areg monday.areg --yes\n",
-    .word_count_min = 1,
     .word_count_max = BACKUP_CHAIN_COUNT_MAX,
     .lacks_json = true,
     .lacks_pool = true,

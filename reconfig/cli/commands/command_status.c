@@ -7,6 +7,7 @@
 #include "core/text/units.h"
 #include "core/text/utf8.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/open_restore.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/exposure_text.h"
 #include "reconfig/cli/print/health_text.h"
@@ -212,6 +213,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
     capacity_print_warning(to, view);
     print_stuck_intent(to, view);
+    open_restore_print(to, admin, status);
     bool has_command = hinted_close(&hinted);
     print_hosts_without_map(view);
     print_late_expiry(status->late_host);
@@ -334,6 +336,7 @@ static void print_json_status(const struct admin *admin, const struct cluster_st
         rebuild_print_json(&json, "auto_rebuild", view);
     census_print_json(&json, view, &status->census);
     print_security_json(&json, status);
+    open_restore_print_json(&json, admin, status);
     next_step_write_json(&json, "next", admin->call, &status->next);
     char digest[CONFIG_ID_TEXT_BYTES];
     json_string(&json, "genesis", config_id_print(admin->inquiry->cluster->digest, digest));

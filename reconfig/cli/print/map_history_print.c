@@ -70,3 +70,52 @@ void map_history_print(const struct map_history *history, struct json_writer *js
     if (json)
         json_end_array(json);
 }
+
+/* ---------------------------------------------------------------- settings */
+
+static void print_settings_text(struct settings_changes changes)
+{
+    char time[TIME_TEXT_BYTES];
+    char text[SETTINGS_CHANGE_TEXT_BYTES];
+    printf("settings %-4" PRIu64 " %-20s  ", changes.to->serial, print_time(changes.to->time_ns, time));
+    for (struct settings_field field; settings_changes_next(&changes, &field); fputs("; ", stdout))
+        print_text(stdout, settings_change_print(&field, text));
+    fputs("by ", stdout);
+    print_text(stdout, changes.to->author);
+    fputs(changes.to->reason[0] ? ": " : "", stdout);
+    print_text(stdout, changes.to->reason);
+    putchar('\n');
+}
+
+static void print_settings_json(struct json_writer *json, struct settings_changes changes)
+{
+    char time[TIME_TEXT_BYTES];
+    char text[SETTINGS_CHANGE_TEXT_BYTES];
+    json_begin_object(json, NULL);
+    json_uint(json, "serial", changes.to->serial);
+    json_string(json, "time", print_time(changes.to->time_ns, time));
+    json_text(json, "author", changes.to->author);
+    json_text(json, "reason", changes.to->reason);
+    json_begin_array(json, "changes");
+    for (struct settings_field field; settings_changes_next(&changes, &field);)
+        json_text(json, NULL, settings_change_print(&field, text));
+    json_end_array(json);
+    json_end_object(json);
+}
+
+void settings_history_print(const struct settings_history *history, struct json_writer *json)
+{
+    static const struct cluster_settings none;
+    if (json)
+        json_begin_array(json, "settings");
+    for (unsigned i = history->count; i-- > 0;) {
+        const struct settings_changes changes = {.from = i + 1 < history->count ? &history->at[i + 1] : &none,
+                                                 .to = &history->at[i]};
+        if (changes.to->serial > 0 && json)
+            print_settings_json(json, changes);
+        else if (changes.to->serial > 0)
+            print_settings_text(changes);
+    }
+    if (json)
+        json_end_array(json);
+}

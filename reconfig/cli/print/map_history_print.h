@@ -4,8 +4,11 @@
 
 #include "core/text/json_writer.h"
 #include "reconfig/run/map_history.h"
+#include "reconfig/run/settings_access.h"
 
 /** With `json`, the member "maps"; with NULL, lines on stdout. */
 void map_history_print(const struct map_history *history, struct json_writer *json);
+/** The same for the edits of the settings. */
+void settings_history_print(const struct settings_history *history, struct json_writer *json);
 
 #endif

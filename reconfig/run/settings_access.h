@@ -1,0 +1,35 @@
+/* Reads and edits the cluster's settings for a command, and lists and takes back their edits. */
+#ifndef RECONFIG_RUN_SETTINGS_ACCESS_H
+#define RECONFIG_RUN_SETTINGS_ACCESS_H
+
+#include "client/port/settings_register.h"
+#include "reconfig/run/admin.h"
+
+/** After admin_open(). Call cluster_settings_fini() in any case. */
+enum exit_code admin_read_settings(const struct admin *admin, struct cluster_settings *settings) MUST_USE;
+/** The cluster must have a map. The edit gets its author here. */
+enum exit_code admin_edit_settings(const struct admin *admin, struct settings_edit edit) MUST_USE;
+/** Whether a host of the view has a copy. */
+bool view_shows_settings(const struct cluster_view *view);
+
+struct settings_history {
+    unsigned count;
+    struct cluster_settings at[SETTINGS_EARLIER_COUNT]; /* the present ones first; the last may be the empty ones */
+};
+
+/** Call settings_history_fini() in any case. After an error, the older settings are missing. */
+enum areg_error settings_history_read(const struct admin *admin, struct settings_history *history) MUST_USE;
+void settings_history_fini(struct settings_history *history);
+
+struct settings_undo {
+    uint64_t map_serial;   /* of the map's last change; an edit from before it is left alone */
+    const char *pool_name; /* only the fields of this pool; NULL: all */
+    const char *reason;
+    bool is_plan;  /* only show it */
+    bool is_found; /* the result: there was such an edit */
+};
+
+/** Take back the last edit that has changed more than the cluster's state. */
+enum exit_code settings_undo_run(const struct admin *admin, struct settings_undo *undo) MUST_USE;
+
+#endif
