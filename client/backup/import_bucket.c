@@ -145,8 +145,8 @@ static bool admit_record(struct importer *importer, struct slice bucket)
     struct backup *backup = importer->backup;
     const bool is_whole = selection_is_whole(&importer->selection);
     struct identity present;
-    /* The bucket that an incremental export finds is that of the export before it. */
-    if ((importer->reader.header.since_id != 0 && !importer->is_forced) || (is_whole && importer->keeps_existing) ||
+    /* The bucket that an incremental export finds is that of the export before it, if that had one. */
+    if ((importer->reader.record.base.is_known && !importer->is_forced) || (is_whole && importer->keeps_existing) ||
         !bucket_name_is_valid(bucket) || !read_bucket(importer, bucket, &present))
         return !backup->error;
     if (!present.exists || present.id == identity_of(backup, &importer->reader.record, BUCKET_MARK).id)

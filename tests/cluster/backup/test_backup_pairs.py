@@ -442,8 +442,10 @@ class Commands(Case):
 
         document = json.loads(self.run_areg(self.plain, 0, "import", full, "--keep-existing", "--json").stdout)
         self.assertEqual((document["values"], document["kept"], document["since"]), (2, 4, None))
-        said = self.run_areg(self.plain, 0, "import", second, "--keep-existing").stderr
-        self.assertIn(b"only in earlier exports", said)
+        self.run_areg(self.plain, 0, "import", second, "--keep-existing")
+        del self.connect(self.plain)[next(row[1] for _, row in frames(second.read_bytes()) if row[0] == "same")]
+        said = self.run_areg(self.plain, 1, "import", second, "--keep-existing").stderr
+        self.assertIn(b"only in an earlier export", said)
         self.assertEqual(self.run_areg(self.plain, 0, "import", full, "-q").stderr, b"")
 
     def test_a_failure_is_one_document_with_its_problems(self):

@@ -88,10 +88,10 @@ class Gaps(Case):
 
 class Buckets(Case):
     def lose_bucket(self, cluster: Any, programs: Any) -> Any:
-        """The object is only in the incremental file."""
+        """The bucket is only in an incremental file."""
         s3 = self.enterContext(s3_harness.Gateway(programs, s3_harness.shared_users())).client()
-        s3.put("photos").expect()
         full = export(cluster, "full")
+        s3.put("photos").expect()
         s3.put("photos/cat", b"picture").expect()
         self.chain = [full, export(cluster, "later", "--since", full)]
         self.chain.append(export(cluster, "last", "--since", self.chain[1]))
@@ -118,7 +118,7 @@ class Buckets(Case):
         s3 = self.lose_bucket(cluster, cluster)
         s3.put("photos").expect()
         s3.put("photos/dog", b"new").expect()
-        for flags in ["--key", "photos/cat"], ["--keep-existing"], ["--prefix", ".buckets/"]:
+        for flags in ["--key", "photos/cat"], ["--keep-existing"], ["--prefix", ".buckets/"], ["--bucket", "photos"]:
             self.assert_fails(cluster.areg("import", *self.chain, *flags), CONFLICT, b"--to NEW")
         self.assertEqual(s3.keys("photos"), ["dog"])
         self.assertIn(b"replaces another one", must(cluster.areg("import", *self.chain)).stderr)
