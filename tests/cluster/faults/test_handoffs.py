@@ -45,7 +45,7 @@ class BesideAFullHost(unittest.TestCase):
 
     def set_quota(self, host, quota_mib):
         self.hosts[host].set_quota(self.cluster.dir / f"{host}.conf", f"{quota_mib} MiB")
-        wait_until(lambda: self.shown(host)["status"]["store"]["quota_bytes"] == quota_mib * MIB, 10, "the quota is set")
+        wait_until(lambda: self.shown(host)["status"]["store"]["quota_bytes"] == quota_mib * MIB, 10, "the new quota")
 
     def shown(self, host):
         return next(row for row in json.loads(self.cluster.reconfig("status", "--json").stdout)["hosts"]
