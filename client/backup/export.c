@@ -11,8 +11,8 @@
 #include "client/backup/journal.h"
 #include "client/backup/origin.h"
 #include "client/backup/procedures.h"
+#include "client/backup/restore_state.h"
 #include "client/backup/setup.h"
-#include "client/map/job.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/floor.h"
@@ -293,150 +293,6 @@ static bool write_deletions(struct exporter *exporter)
 
 /* ---------------------------------------------------------------- pools */
 
-/* The `shard_first` of a pool that only the earlier export has. */
-#define SHARD_OF_DELETED_POOL UINT32_MAX
-
-static bool is_deleted(const struct pool *pool)
-{
-    return pool->shard_first == SHARD_OF_DELETED_POOL;
-}
-
-static bool use_named_pool(struct backup *backup, const char *name)
-{
-    const struct pool *pool = backup_find_pool(backup, name);
-    char text[KEY_TEXT_BYTES];
-    if (!pool)
-        return backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
-                           key_print(slice_borrow(name, strlen(name)), text));
-    backup->pool = *pool;
-    return true;
-}
-
-/* A new pool must not break the backups of a key that is limited to prefixes. */
-static bool may_read(struct exporter *exporter, const struct pool *pool)
-{
-    struct backup *backup = exporter->backup;
-    struct key_copy room;
-    const struct client_op list = {.kind = CLIENT_LIST,
-                                   .key = backup_key_prefix(pool, exporter->prefix, &room),
-                                   .shard = pool->shard_first,
-                                   .list.key_count_max = 1};
-    __attribute__((cleanup(access_clear))) struct access probe = {0};
-    if (!backup->port->is_secure || !access_run(backup, &probe, list) || probe.denial != DENIAL_PREFIX)
-        return true;
-    backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
-                   "the pool %s is left out, because this client's key may not read it", pool->name);
-    return false;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(((const struct pool *)a)->name, ((const struct pool *)b)->name);
-}
-
-/* Only a founded map shows a deletion: map 0 also stands in for a map that was out of reach. */
-static void add_deleted_pools(struct exporter *exporter, const struct map *map)
-{
-    const struct reader *earlier = &exporter->earlier;
-    for (unsigned i = 0; i < earlier->pool_count && exporter->pool_count <= EXPORT_POOL_COUNT_MAX; i++) {
-        const struct export_pool *old = &earlier->pools[i];
-        if (!map_is_founded(map) || old->is_deleted || backup_find_pool(exporter->backup, old->name))
-            continue;
-        struct pool *pool = &exporter->pools[exporter->pool_count++];
-        *pool = (struct pool){.code = old->code,
-                              .shard_first = SHARD_OF_DELETED_POOL,
-                              .shard_count = old->shard_count,
-                              .kind = old->kind};
-        memcpy(pool->name, old->name, sizeof pool->name);
-    }
-}
-
-static bool choose_pools(struct exporter *exporter, const struct export_request *request)
-{
-    struct backup *backup = exporter->backup;
-    exporter->pool_count = 1;
-    if (request->pool || backup->own_pool[0]) {
-        if (!(request->pool ? use_named_pool(backup, request->pool) : backup_use_own_pool(backup)))
-            return false;
-        exporter->pools[0] = backup->pool;
-        return !request->earlier || backup_new_pool(backup)[0] ||
-               backup_fail(backup, AREG_EINVAL, "an export of one pool of the cluster file cannot be incremental");
-    }
-    const struct map *map = backup_map(backup);
-    for (unsigned i = 0; map && i < map->pool_count; i++) {
-        const struct map_pool *pool = &map->pools[i];
-        if (pool->state == POOL_READY && shard_pool_number(pool->pool.shard_first) > 0 &&
-            may_read(exporter, &pool->pool))
-            exporter->pools[exporter->pool_count++] = pool->pool;
-    }
-    if (map && !shard_table_find(&backup->missing, MAP_SHARD))
-        add_deleted_pools(exporter, map);
-    qsort(exporter->pools, exporter->pool_count, sizeof exporter->pools[0], compare_names);
-    return !backup->error;
-}
-
-static bool is_chosen(const struct exporter *exporter, const char *name)
-{
-    for (unsigned i = 0; i < exporter->pool_count; i++)
-        if (strcmp(exporter->pools[i].name, name) == 0)
-            return true;
-    return false;
-}
-
-static bool fail_left_out(struct exporter *exporter, const char *name)
-{
-    struct backup *backup = exporter->backup;
-    const struct pool *pool = backup_find_pool(backup, name);
-    const char *advice = "this cluster has no such pool, so make a full export";
-    if (pool)
-        advice = shard_is_genesis(pool->shard_first) ? "here it is in the cluster file, so make a full export"
-                                                     : "use a key that may read the pool, or make a full export";
-    return backup_fail(backup, AREG_EINVAL,
-                       "%s has the pool %s, and an export without it would miss the pool's deletions; %s",
-                       exporter->earlier.source->name, name, advice);
-}
-
-/*
- * Deletions are found only by comparison with the earlier export. So a chain must never drop a pool and then go on
- * with it: an export of all pools keeps each earlier pool, and an export of one pool is followed only by that pool.
- */
-static bool fits_earlier(struct exporter *exporter)
-{
-    const struct reader *earlier = &exporter->earlier;
-    if (reader_is_of_one_new_pool(earlier) && strcmp(earlier->header.pool, exporter->pools[0].name) != 0)
-        return backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
-                           earlier->source->name, earlier->header.pool);
-    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
-        const struct export_pool *old = reader_pool(earlier, pool->name);
-        if (old && (old->kind == POOL_OBJECTS) != (pool->kind == POOL_OBJECTS))
-            return backup_fail(exporter->backup, AREG_EINVAL,
-                               "in %s, the pool %s is of another kind; make a full export", earlier->source->name,
-                               pool->name);
-    }
-    const bool is_of_all_pools = !exporter->pools[0].name[0];
-    for (unsigned i = 0; is_of_all_pools && i < earlier->pool_count; i++)
-        if (!earlier->pools[i].is_deleted && !is_chosen(exporter, earlier->pools[i].name))
-            return fail_left_out(exporter, earlier->pools[i].name);
-    return true;
-}
-
-static bool describe_pools(struct exporter *exporter)
-{
-    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
-        const struct export_pool *earlier = reader_pool(&exporter->earlier, pool->name);
-        struct export_record record = {.kind = EXPORT_POOL,
-                                       .pool = {.code = pool->code,
-                                                .shard_count = pool->shard_count,
-                                                .kind = pool->kind,
-                                                .is_incremental = earlier && !earlier->is_deleted,
-                                                .is_deleted = is_deleted(pool)}};
-        memcpy(record.pool.name, pool->name, sizeof pool->name);
-        if (!shard_is_genesis(pool->shard_first) && !writer_put(&exporter->writer, &record, NULL, 0))
-            return false;
-    }
-    return true;
-}
-
 /* The floors bound the tokens of keys whose tombstones were dropped. A listing's first key takes a reply of each shard.
  */
 static bool find_floor(struct exporter *exporter)
@@ -445,7 +301,7 @@ static bool find_floor(struct exporter *exporter)
     const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
     for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
         backup->pool = exporter->pools[i];
-        if (is_deleted(&backup->pool))
+        if (export_is_deleted(&backup->pool))
             continue;
         const struct slice key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
         if (backup->is_partial && !backup_probe_shards(backup, key_prefix))
@@ -520,7 +376,7 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
     if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
         !reader_enter(&exporter->salvage, backup_new_pool(backup)))
         return false;
-    if (is_deleted(&backup->pool))
+    if (export_is_deleted(&backup->pool))
         return true;
     if (!take_instant(exporter) ||
         !backup_list(backup, (struct listing_options){.prefix = exporter->key_prefix}, &exporter->listing))
@@ -595,11 +451,43 @@ static bool is_of_other_cluster(const struct exporter *exporter, const struct re
     return reader->header.origin.id && reader->header.origin.id != exporter->origin.id;
 }
 
+/* The export of a prefix must not need any other shards. */
+static bool note_restore(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    struct restore_state state;
+    if (exporter->prefix.bytes > 0 || (backup->report.flags & AREG_EXPORT_HALF_RESTORED))
+        return true;
+    if (!restore_state_read(backup, &state))
+        return false;
+    exporter->origin.restored_id = state.restored_id;
+    if (state.is_open) {
+        backup->report.flags |= AREG_EXPORT_HALF_RESTORED;
+        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
+                       "the cluster has an unfinished %s, so the export may lack data",
+                       state.is_import ? "import" : "restore");
+    }
+    return true;
+}
+
+/* One may have begun during the export. But all keys are read, so an outage now must not spoil the file. */
+static bool note_late_restore(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    backup->pool = exporter->pools[0];
+    backup->is_partial = false;
+    if (drop_snapshot(exporter) && !note_restore(exporter) && backup->error == AREG_EUNAVAIL) {
+        backup->error = AREG_OK;
+        backup->report.detail[0] = 0;
+    }
+    return !backup->error;
+}
+
 static bool take_origin(struct exporter *exporter)
 {
     struct backup *backup = exporter->backup;
     backup->pool = exporter->pools[0];
-    if (!origin_take(backup, &exporter->origin))
+    if (!note_restore(exporter) || !origin_take(backup, &exporter->origin))
         return false;
     export_report_origin(&backup->report, &exporter->origin);
     if (is_of_other_cluster(exporter, &exporter->earlier))
@@ -616,7 +504,7 @@ static bool has_other_pools(const struct exporter *exporter, const struct reader
         shared_count += former->pools[i].is_deleted; /* It has no values that could be lost. */
     for (unsigned i = 0; i < exporter->pool_count; i++) {
         const struct export_pool *pool = reader_pool(former, exporter->pools[i].name);
-        shared_count += pool && !pool->is_deleted && !is_deleted(&exporter->pools[i]);
+        shared_count += pool && !pool->is_deleted && !export_is_deleted(&exporter->pools[i]);
     }
     return shared_count < former->pool_count || strcmp(former->header.pool, exporter->pools[0].name) != 0;
 }
@@ -631,6 +519,8 @@ static const char *why_former_is_kept(const struct exporter *exporter)
         return "may hold the missing shards";
     if (exporter->backup->report.missing_instant_count > 0)
         return "may be as of one instant";
+    if (exporter->backup->report.flags & AREG_EXPORT_HALF_RESTORED)
+        return "may hold what is not restored yet";
     if (!former->id)
         return NULL;
     if (!former->has_header)
@@ -664,7 +554,7 @@ static bool open_files(struct exporter *exporter, const struct export_request *r
 
 static bool check_pools(struct exporter *exporter, const struct export_request *request)
 {
-    bool is_ok = choose_pools(exporter, request);
+    bool is_ok = export_choose_pools(exporter, request);
     for (unsigned i = 0; i < exporter->pool_count && is_ok; i++)
         is_ok = begin_pool(exporter, i) && write_registers(exporter);
     return is_ok;
@@ -674,7 +564,7 @@ static bool finish(struct exporter *exporter)
 {
     struct backup *backup = exporter->backup;
     struct areg_backup_report *report = &backup->report;
-    if (!writer_finish(&exporter->writer, why_former_is_kept(exporter)))
+    if (!note_late_restore(exporter) || !writer_finish(&exporter->writer, why_former_is_kept(exporter)))
         return false;
     if (report->missing_instant_count > 0)
         report->flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
@@ -700,13 +590,13 @@ static bool run(struct exporter *exporter, const struct export_request *request)
     backup->report.begin_ms = port_wall_ns(backup->port) / 1000000;
     if (exporter->only_checks)
         return check_pools(exporter, request);
-    if (!open_files(exporter, request) || !choose_pools(exporter, request) || !fits_earlier(exporter) ||
+    if (!open_files(exporter, request) || !export_choose_pools(exporter, request) || !export_fits_earlier(exporter) ||
         !find_floor(exporter) || !take_setup(exporter) || !take_origin(exporter) || !begin_pool(exporter, 0))
         return false;
-    bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
+    bool is_ok = write_header(exporter) && export_describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
         is_ok = begin_pool(exporter, i) &&
-                (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
+                (export_is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
     return is_ok && finish(exporter);
 }
 

@@ -5,6 +5,7 @@
 #define CLIENT_BACKUP_EXPORT_H
 
 #include "client/backup/holes.h"
+#include "client/backup/procedures.h"
 #include "client/backup/snapshot.h"
 #include "client/backup/writer.h"
 
@@ -48,6 +49,15 @@ struct exporter {
     bool has_asked_for_keys;
     bool only_checks; /* there is no file */
 };
+
+/** Set `pools`. */
+bool export_choose_pools(struct exporter *exporter, const struct export_request *request);
+/** Fail unless an export of these pools can follow the earlier one. */
+bool export_fits_earlier(struct exporter *exporter);
+/** Write the records of the pools by name. */
+bool export_describe_pools(struct exporter *exporter);
+/** Whether only the earlier export has this one of `pools`. */
+bool export_is_deleted(const struct pool *pool);
 
 /** Whether the earlier export has the value with this tag. */
 bool export_is_unchanged(const struct earlier *earlier, struct tag tag);

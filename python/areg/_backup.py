@@ -15,7 +15,8 @@ from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
-_PROBLEM_KINDS = dict(enumerate("unreadable damaged skipped plain_pool file_kept pool doubt shard no_instant".split(), 1))
+_PROBLEM_NAMES = "unreadable damaged skipped plain_pool file_kept pool doubt shard no_instant"
+_PROBLEM_KINDS = dict(enumerate(_PROBLEM_NAMES.split(), 1))
 _KEEP_EXISTING, _FORCE = 1, 2
 _CONSISTENT, _PARTIAL = 1, 2
 
