@@ -333,7 +333,7 @@ static void import(struct operator_state *state, const struct chain_link *link, 
     bool is_done = false;
     for (unsigned try_count = 0; !is_done && !sim->is_broken; try_count++) {
         const bool may_work = !sim->losses.has_struck && (try_count > 0 || random_below(&sim->random, 2));
-        site_work(site, may_work ? (uint32_t)draw_between(sim, 1, 8) : 0);
+        site_work(site, may_work ? (uint32_t)draw_between(sim, 1, try_count > 0 ? 24 : 8) : 0);
         const uint64_t begin_ns = sim->now_ns;
         is_done = run_import(state, link, try_count, flags);
         note_import(site, link, (struct site_write){0, begin_ns, is_done ? sim->now_ns : UINT64_MAX}, flags);
