@@ -96,6 +96,17 @@ class Logs(Case):
             self.assertEqual((report.value_count, records(self.log)), (len(keys), list(range(COUNT))))
             self.export("fourth", self.dir / "third")
 
+    def test_one_import_of_a_chain_fills_the_holes_and_fails_only_for_those_that_remain(self):
+        fill(self.log)
+        chain = [full := self.export("full"), self.export("last", full)]
+        for key in self.part(1), self.record(18), self.record(3):
+            del self.old[key]
+        self.said(self.source.areg("import", "--keep-existing", *chain), 0)
+        self.assertEqual(records(self.log), list(range(COUNT)))
+        fill(self.log, COUNT, 61)
+        del self.old[self.record(60)]
+        self.assertIn("the log lacks", self.said(self.source.areg("import", "--keep-existing", *chain), 1))
+
     def test_holes_without_tombstones_are_found_and_filled_in_a_log_that_has_gone_on(self):
         fill(self.log)
         full = self.export("full")

@@ -60,7 +60,8 @@ class Values(Case):
         self.client["twin"] = b"new"
         self.assert_fails(cluster.areg("import", file, "--key", "twin", "--pool", "default"), NOT_FOUND, b"deletion")
         self.assertEqual(self.client["twin"], b"new")
-        self.assert_fails(cluster.areg("import", "-", "--key", "single", stdin=file.read_bytes()), NOT_FOUND, b"deletion")
+        piped = cluster.areg("import", "-", "--key", "single", stdin=file.read_bytes())
+        self.assert_fails(piped, NOT_FOUND, b"deletion")
 
 
 class Gaps(Case):
@@ -111,7 +112,8 @@ class Buckets(Case):
             must(cluster.areg("import", *self.chain, "--key", ".buckets/photos", "--key", "photos/cat"))
             self.assertEqual(s3.get("photos/cat").body, b"picture")
             s3.put("photos/cat", b"spoiled").expect()
-            self.assert_fails(cluster.areg("import", self.chain[2], "--bucket=photos", "--force"), ERROR, b"not written")
+            forced = cluster.areg("import", self.chain[2], "--bucket=photos", "--force")
+            self.assert_fails(forced, ERROR, b"not written")
 
     def test_a_new_bucket_of_the_same_name_hides_nothing_in_silence(self) -> None:
         cluster = self.enterContext(s3_harness.new_cluster(1, "repl:1"))

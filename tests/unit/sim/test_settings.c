@@ -106,7 +106,7 @@ static const char *values(void)
     return text;
 }
 
-#define FIELD(field_name, text) ((struct settings_field){.scope = SCOPE_CLUSTER, .name = field_name, .value = text})
+#define FIELD(field_name, text) ((struct settings_field){.scope = SCOPE_CLUSTER, .name = {field_name}, .value = {text}})
 
 static void bob_edits(void)
 {

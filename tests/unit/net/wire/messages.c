@@ -191,8 +191,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         break;
     case MESSAGE_GET_DATA:
         request->get_data.want = (enum want)random_below(&source->random, WANT_TAG + 1);
-        if (request->get_data.want == WANT_TAG)
-            request->get_data.tag = random_written_tag(source);
+        request->get_data.tag = request->get_data.want == WANT_TAG ? random_written_tag(source) : TAG_ZERO;
         break;
     case MESSAGE_PUT_DATA:
         request->put_data.entry = random_entry(source);
