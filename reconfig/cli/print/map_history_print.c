@@ -90,15 +90,20 @@ static void print_settings_text(struct settings_changes changes)
 static void print_settings_json(struct json_writer *json, struct settings_changes changes)
 {
     char time[TIME_TEXT_BYTES];
-    char text[SETTINGS_CHANGE_TEXT_BYTES];
     json_begin_object(json, NULL);
     json_uint(json, "serial", changes.to->serial);
     json_string(json, "time", print_time(changes.to->time_ns, time));
     json_text(json, "author", changes.to->author);
     json_text(json, "reason", changes.to->reason);
     json_begin_array(json, "changes");
-    for (struct settings_field field; settings_changes_next(&changes, &field);)
-        json_text(json, NULL, settings_change_print(&field, text));
+    for (struct settings_field field; settings_changes_next(&changes, &field);) {
+        json_begin_object(json, NULL);
+        json_text(json, "name", field.name);
+        if (field.scope == SCOPE_POOL || field.scope == SCOPE_HOST)
+            json_text(json, field.scope == SCOPE_POOL ? "pool" : "host", field.owner.name);
+        json_text(json, "value", field.value);
+        json_end_object(json);
+    }
     json_end_array(json);
     json_end_object(json);
 }
