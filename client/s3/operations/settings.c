@@ -53,18 +53,32 @@ static bool allows_strangers(const struct request *request, struct slice policy)
     return false;
 }
 
+static bool names_for_strangers(const struct request *request, struct slice policy, enum action action)
+{
+    return policy_allows(policy, &(struct attempt){"", action, request->bucket.name, "", "", .is_by_name = true});
+}
+
+/* Its user agent ends with the name of its file. "set-json" sends a file as it is, usually with a final line feed. */
+static bool is_written_by_mc(const struct request *request, struct slice policy)
+{
+    const char *agent = head_header(&request->head, "user-agent");
+    return agent && text_begins(agent, "MinIO ") &&
+           (strstr(agent, " mc") || strstr(agent, " minio-client/") || strstr(agent, "/RELEASE.")) &&
+           has_text(policy, "\"Statement\":[{\"Action\":[") && has_text(policy, "],\"Sid\":\"") &&
+           policy.at[policy.bytes - 1] == '}';
+}
+
 /*
- * "mc anonymous set none" deletes the policy, or puts back the statements that mc does not manage, in mc's own layout.
- * With any other word than "none", mc allows strangers s3:GetBucketLocation and more.
+ * "mc anonymous set none" deletes the policy, or puts back the statements that mc does not manage. With any other word
+ * than "none", mc adds the grants below. They also stay if mc has opened a prefix; but then the request is the same as
+ * that of a script that opens the prefix again, which must succeed.
  */
 static bool means_to_close(const struct request *request, struct slice policy)
 {
-    const char *agent = head_header(&request->head, "user-agent");
-    if (policy.bytes == 0)
-        return true;
-    const bool is_from_mc = agent && text_begins(agent, "MinIO ") && strstr(agent, " mc") &&
-                            has_text(policy, "\"Statement\":[{\"Action\":[") && has_text(policy, "],\"Sid\":\"");
-    return is_from_mc && !(has_text(policy, "s3:GetBucketLocation") && allows_strangers(request, policy));
+    const bool opens =
+        names_for_strangers(request, policy, ACTION_LOCATE) &&
+        (names_for_strangers(request, policy, ACTION_GET) || names_for_strangers(request, policy, ACTION_PUT));
+    return policy.bytes == 0 || (is_written_by_mc(request, policy) && !opens);
 }
 
 /* The change is made in any case, so that rights can always be taken back. */

@@ -112,6 +112,7 @@ static bool is_action(struct judge *judge, const char *text)
         judge->has_bucket_action |= matches && action < ACTION_GET;
         is_attempted |= matches && action == judge->attempt->action;
     }
+    is_attempted &= !judge->attempt->is_by_name || !strpbrk(pattern, "*?");
     return is_known ? is_attempted : refuse(judge, "a policy can allow only actions on objects, and listings", text);
 }
 
@@ -126,6 +127,8 @@ static bool is_resource(struct judge *judge, const char *text)
     /* Only a new policy is refused for this. An import may have given its bucket another name. */
     if (!text_matches(slice_of_text(attempt->bucket), slice_borrow(pattern, strcspn(pattern, "/"))))
         return attempt->action == ACTION_NONE && refuse(judge, "a resource must be in this bucket", text);
+    if (attempt->is_by_name && strcspn(pattern, "*?") < strcspn(pattern, "/"))
+        return false;
     if (attempt->action < ACTION_GET)
         return text_matches(slice_of_text(attempt->bucket), slice_of_text(pattern));
     const int name_bytes = snprintf(name, sizeof name, "%s/%s", attempt->bucket, attempt->key);

@@ -39,6 +39,7 @@ struct attempt {
     const char *bucket;
     const char *key;    /* of an object; "": any one */
     const char *prefix; /* of a listing */
+    bool is_by_name;    /* only statements count that name the action and the bucket without wildcards */
 };
 
 /** Whether the gateway would enforce all of it, for this bucket. */

@@ -53,8 +53,8 @@ class Move(S3Test):
         harness.wait_until(has_bucket, 60, "MinIO serves")
         return Client(server, KEYS)
 
-    def try_mc(self, *arguments):
-        command = [install("mc") / "mc", "--quiet", *arguments]
+    def try_mc(self, *arguments, program=None):
+        command = [program or install("mc") / "mc", "--quiet", *arguments]
         return subprocess.run(command, env=self.variables, capture_output=True, timeout=1800)
 
     def mc(self, *arguments):
@@ -117,6 +117,26 @@ class Move(S3Test):
             result = self.try_mc("anonymous", "set", "none", f"areg/{bucket}")
             self.assertEqual((result.returncode, self.gateway.unsigned("GET", f"/{bucket}/key").status),
                              (0, 403) if bucket == by_mc else (1, 200), bucket)
+
+    def test_it_also_fails_for_statements_that_resemble_its_own_and_under_another_name(self):
+        bucket, objects = f"arn:aws:s3:::{self.bucket}", f"arn:aws:s3:::{self.bucket}/*"
+        (renamed := self.home / "minio-client").symlink_to(install("mc") / "mc")
+        self.s3.put(self.path).expect()
+        for grants in ([(["s3:GetBucketLocation", "s3:ListBucket", "s3:GetObject"], [bucket, objects])],
+                       [(["s3:GetBucketLocation"], [bucket]), (["s3:*"], [objects])],
+                       [(["s3:GetBucketLocation", "s3:GetObject"], ["*"])]):
+            statements = [{"Action": actions, "Effect": "Allow", "Principal": {"AWS": ["*"]}, "Resource": resources,
+                           "Sid": ""} for actions, resources in grants]
+            policy = {"Version": "2012-10-17", "Statement": statements}
+            (file := self.home / "policy").write_text(json.dumps(policy, separators=",:") + "\n")
+            for program in install("mc") / "mc", renamed:
+                with self.subTest(grants=grants, program=program.name):
+                    self.mc("anonymous", "set-json", file, f"areg/{self.bucket}")
+                    result = self.try_mc("anonymous", "set", "none", f"areg/{self.bucket}", program=program)
+                    self.gateway.unsigned("GET", f"/{self.path}").expect()
+                    self.assertEqual(result.returncode, 1)
+                    for right in "download", "upload", "public":
+                        self.mc("anonymous", "set", right, f"areg/{self.bucket}")
 
     def test_mc_rm_purge_deletes_or_names_a_command_that_does(self):
         for key in "key", "dir/a":

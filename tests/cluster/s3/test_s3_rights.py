@@ -115,14 +115,16 @@ class Acls(RightsTest):
         self.assertEqual(self.stranger_can(), {"list"})
 
     def test_the_requests_of_mc_anonymous_set_none_fail_if_the_bucket_stays_public(self):
-        def put_as_mc(bucket, user, *actions):
+        def put_as_mc(bucket, user, *actions, paths=("", "/*")):
             kept = {"Action": ["s3:PutObject", *actions], "Effect": "Allow", "Principal": {"AWS": [user]},
-                    "Resource": ["*"], "Sid": ""}
+                    "Resource": [f"arn:aws:s3:::{bucket}{path}" for path in paths], "Sid": ""}
             policy = json.dumps({"Statement": [kept]}, separators=",:").encode()
             self.s3.put(bucket, policy, POLICY).expect(204)
             return self.s3.put(bucket, policy, POLICY, {"user-agent": "MinIO (linux; amd64) minio-go/v7 mc/1"})
 
         put_as_mc(self.bucket, "*").expect(409)
+        for paths in ["/*"], ["*"]:
+            put_as_mc(self.bucket, "*", "s3:GetBucketLocation", paths=paths).expect(409)
         put_as_mc(self.bucket, bob := "arn:aws:iam:::user/bob").expect(204)
         self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
         for bucket, cause in (self.bucket, "its ACL"), (self.new_bucket("public"), "anonymous"):
