@@ -12,6 +12,9 @@ struct areg_object {
     struct blocking_call stream;
 };
 
+_Static_assert(sizeof(void *) != 8 || sizeof(struct areg_object_info) == 136,
+               "a listing lends programs an array of these, so the struct cannot grow");
+
 bool object_options_copy(struct areg_object_options *to, const struct areg_object_options *options)
 {
     const size_t first_bytes = offsetof(struct areg_object_options, unchanged);

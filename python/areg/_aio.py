@@ -381,7 +381,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         metadata: Note = None,
         label: Note = None,
         size: int | None = None,
-        base: str | None = None,
+        base: objects.Base = None,
         timeout: float | None = None,
         **text: str | None,
     ) -> Any:

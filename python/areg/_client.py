@@ -400,7 +400,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         metadata: Note = None,
         label: Note = None,
         size: int | None = None,
-        base: str | None = None,
+        base: objects.Base = None,
         timeout: float | None = None,
         **text: str | None,
     ) -> Any:

@@ -52,6 +52,9 @@ class ObjectInfo(NamedTuple):
     is_prefix: bool
 
 
+Base = Union[str, ObjectInfo, None]  # an id; or an info, which also requires its time, metadata and label
+
+
 def _part_of(it: c.CPart) -> Part:
     return Part(it.number, it.attempt, it.bytes, it.time_ms / 1000, bytes(it.label)[: it.label_bytes])
 
@@ -87,12 +90,24 @@ def _set_bytes(struct: ctypes.Structure, **fields: Note) -> None:
             setattr(struct, f"{field}_bytes", len(content))
 
 
+def _state_of(info: ObjectInfo) -> c.CObjectInfo:
+    state = c.CObjectInfo(id=tuple(_id_bytes(info.id)), time_ms=round(info.time * 1000))
+    state.metadata, state.metadata_bytes = ctypes.create_string_buffer(info.metadata), len(info.metadata)
+    state.label_bytes = c.integer("a label's size", len(info.label), 0, len(state.label))
+    state.label = tuple(info.label)
+    return state
+
+
 def _options(
-    flags: int = 0, metadata: Note = None, label: Note = None, base: str | None = None, size: int | None = None
+    flags: int = 0, metadata: Note = None, label: Note = None, base: Base = None, size: int | None = None
 ) -> Any:
     if base is not None and flags & c.IF_ABSENT:
         raise InvalidArgument("base= needs an object, so it cannot be combined with mode x or if_absent=")
-    options = c.CObjectOptions(ctypes.sizeof(c.CObjectOptions), flags, base=None if base is None else _id_bytes(base))
+    options = c.CObjectOptions(ctypes.sizeof(c.CObjectOptions), flags)
+    if isinstance(base, ObjectInfo):
+        options.unchanged = ctypes.pointer(_state_of(base))
+    elif base is not None:
+        options.base = _id_bytes(base)
     _set_bytes(options, metadata=metadata, label=label)
     if size is not None:
         options.flags, options.size_bytes = flags | c.HAS_SIZE, c.integer("size", size)
@@ -119,14 +134,15 @@ class Stream(Call[None]):
 
 
 def stream_of(
-    name: str | bytes, mode: str, metadata: Note, label: Note, size: int | None, base: str | None, timeout: float | None
+    name: str | bytes, mode: str, metadata: Note, label: Note, size: int | None, base: Base, timeout: float | None
 ) -> Stream:
     """
     Open an object as a file: "rb" reads one state, "wb" writes, and "xb" writes only if there is no object. Client also
     has the text modes "r", "w" and "x", with `encoding` (default: UTF-8), `errors` and `newline`.
 
     A writer's `with` block, close() or commit() makes the object visible; `size` refuses any other length. The commit,
-    or opening a reader, raises Stale unless the object has the id `base`. `timeout` is for each step.
+    or opening a reader, raises Stale unless the object has the id `base`. If `base` is the info of a reader or of
+    stat_object(), a commit also requires its time, metadata and label. `timeout` is for each step.
     """
     if not re.fullmatch("[rwx][bt]?", mode):
         raise InvalidArgument(f"the mode is r, w or x, with b for bytes, not {mode!r}; an object is written as a whole")
@@ -345,7 +361,7 @@ class BaseUpload:
         *,
         metadata: Note = None,
         label: Note = None,
-        base: str | None = None,
+        base: Base = None,
         if_absent: bool = False,
         timeout: float | None = None,
     ) -> Call[ObjectInfo]:
@@ -382,9 +398,9 @@ def stat_object(self: Any, name: str | bytes, *, timeout: float | None = None) -
 
 
 def delete_object(
-    self: object, name: str | bytes, *, base: str | None = None, timeout: float | None = None
+    self: object, name: str | bytes, *, base: Base = None, timeout: float | None = None
 ) -> Call[None]:
-    """Delete an object. Raises NotFound if there is none, and Stale if `base` is given and is not its id."""
+    """Delete an object. Raises NotFound if there is none, and Stale if it does not match `base`, as in open()."""
     return Call(Kind.OBJECT_DELETE, name, timeout, nothing, object=_options(base=base))
 
 

@@ -1,9 +1,12 @@
 """The manual's examples in Python, with the inputs that their pages do not show."""
 
 import re
+import shutil
 import unittest
+from unittest import mock
 
 import harness
+import s3_harness
 from library import areg
 
 
@@ -85,6 +88,28 @@ class Examples(unittest.TestCase):
         client["meta/orders\0part.b.11"] = b"of a deleted log"
         self.assertRaises(SystemExit, run, code, client=client)
         self.assertEqual(client["meta/orders"], b"10")
+
+
+class BesideGateway(s3_harness.S3Test):
+    def test_the_loop_over_objects_rewrites_an_object_and_keeps_what_is_changed_meanwhile(self):
+        self.start()
+        client = self.enterContext(areg.Client(self.cluster.seeds, pool="objects", timeout=30))
+        self.s3.put(self.bucket, query={"acl": ""}, headers={"x-amz-acl": "public-read"}).expect()
+        self.s3.put(self.path, b"data", headers={"x-amz-acl": "public-read"}).expect()
+        before = client.stat_object(self.path)
+        changes = [lambda: self.s3.put(self.path, s3_harness.tagging({"a": "b"}), {"tagging": ""}),
+                   lambda: self.s3.put(self.path, query={"acl": ""}, headers={"x-amz-acl": "private"})]
+
+        def copy_and_change(old, new, copy=shutil.copyfileobj):
+            copy(old, new)
+            if changes and old.info.name == before.name:
+                changes.pop()().expect()
+
+        with mock.patch("shutil.copyfileobj", copy_and_change):
+            run(example("python.md", "copyfileobj"), areg=areg, client=client)
+        self.gateway.unsigned("GET", f"/{self.path}").expect(403)
+        self.assert_headers(self.assert_holds(b"data"), {"x-amz-tagging-count": "1"})
+        self.assertNotEqual(client.stat_object(self.path).id, before.id)
 
 
 if __name__ == "__main__":

@@ -172,6 +172,15 @@ class Files(WithClient):
         for call in (self.client.open, self.client.stat_object, self.client.delete_object):
             self.assertRaises(areg.NotFound, call, self.name)
 
+    def test_an_info_as_the_base_also_requires_its_time_metadata_and_label(self):
+        for notes in {}, {"metadata": b"a\0b", "label": bytes(48)}:
+            info = self.write(b"old", **notes)
+            for other in {"time": info.time + 0.001}, {"metadata": b"a"}, {"label": b"a"}:
+                self.assertRaises(areg.Stale, self.write, b"new", base=info._replace(**other))
+                self.assertRaises(areg.Stale, self.client.delete_object, self.name, base=info._replace(**other))
+            self.assertRaises(areg.InvalidArgument, self.write, b"new", base=info._replace(label=bytes(49)))
+            self.client.delete_object(self.name, base=self.write(b"new", base=info))
+
     def test_bad_arguments_are_refused(self):
         for mode, options in (("ab", {}), ("r+b", {}), ("rb", {"label": "x"}), ("wb", {"encoding": "ascii"}),
                               ("wb", {"base": "12"}), ("xb", {"base": "0" * 32}), ("wb", {"size": -1})):
