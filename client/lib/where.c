@@ -180,7 +180,9 @@ enum areg_error where_parse_partial(const char *text, struct where *where, char 
     why[0] = 0;
     if (!text || !*text)
         return why_fail(why, AREG_EINVAL, "no seeds and no settings file were given");
-    return strstr(text, "://") ? parse_seeds(text, where, why) : parse_file(text, where, why);
+    /* The content of a settings file has addresses, too. It may have a secret, which the error for a file hides. */
+    const bool is_content = strchr(text, '=') && strchr(text, '"');
+    return strstr(text, "://") && !is_content ? parse_seeds(text, where, why) : parse_file(text, where, why);
 }
 
 enum areg_error where_parse(const char *text, struct where *where, char why[WHERE_WHY_BYTES])

@@ -1,8 +1,8 @@
 #include "core/cli/conf.h"
-#include "core/os/shown_path.h"
 
 #include "core/cli/file.h"
 #include "core/cli/syntax.h"
+#include "core/os/shown_path.h"
 #include "core/text/suggest.h"
 
 #include <errno.h>

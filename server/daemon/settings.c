@@ -308,7 +308,8 @@ static enum areg_error blame(const struct settings *settings, enum setting_id id
     const struct setting_text *setting = &settings->texts[id];
     const char *cause = cause_of(SETTINGS[id].unit, setting->text);
     snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s, not \"%.100s\"%s%s", setting->origin, SETTINGS[id].name, problem,
-             setting->text, cause ? ": " : "", cause ? cause : "");
+             strchr(setting->text, '=') ? shown_path(setting->text) : setting->text, cause ? ": " : "",
+             cause ? cause : "");
     return AREG_EINVAL;
 }
 

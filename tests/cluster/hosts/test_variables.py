@@ -34,7 +34,12 @@ class Variables(unittest.TestCase):
             self.assertIn(b'"AREG_SEEDS"?', said)
             self.assertNotIn(b"hush", said)
         self.assertIn(b"areg-entrypoint", self.call("areg", "ls", AREG_SEEDS_TEXT="text").stderr)
-        self.assertIn(b"encrypts no values", self.call("areg", "ls", AREG_SECURITY_VALUES="").stderr)
+
+    def test_an_empty_variable_for_value_keys_starts_no_client(self):
+        for words in ("areg", "put", "key", "value"), ("areg-s3", "serve", "--users", "setup/gateway/s3-users.conf"):
+            result = self.call(*words, AREG_SEEDS=self.address, AREG_S3_LISTEN="127.0.0.1:0", AREG_SECURITY_VALUES="")
+            self.assertEqual(result.returncode, 2, result)
+            self.assertIn(b"AREG_SECURITY_VALUES is empty", result.stderr)
 
     def test_no_variable_of_a_program_or_of_kubernetes_is_unknown(self):
         names = re.findall(r"\tAREG_(\w+)", must(self.call("aregd", "--describe")).stdout.decode())
@@ -71,9 +76,10 @@ class Variables(unittest.TestCase):
         secret, s3_secret = (re.search(r'secret\w* = "(\w+)"', text)[1] for text in (key, users))
         encoded = base64.b64encode(key.encode()).decode()
         pem = f"-----BEGIN PRIVATE KEY-----\n{secret}\n-----END PRIVATE KEY-----"
+        with_slashes = f"{s3_secret[:8]}/Kq7ZpX2mLw/T4vBnR0cYh+D3sJ6uAe/G5iOxN1k="
         client = "areg", "ls", "--json", "--seeds"
         gateway = "areg-s3", "serve", "--seeds", self.address
-        for text in key, " ".join(key.splitlines()[1:]), secret, encoded, users, s3_secret, pem:
+        for text in key, " ".join(key.splitlines()[1:]), secret, encoded, users, s3_secret, pem, with_slashes:
             results = [
                 self.call(*HOST, AREG_SECURITY_SECRET=text),
                 self.call(*HOST, "--check", f"--secret={text}"),
@@ -93,8 +99,12 @@ class Variables(unittest.TestCase):
                 self.assertIn(b"(hidden: ", result.stderr)
                 for part in secret[:8], s3_secret[:8], encoded[:8]:
                     self.assertNotIn(part.encode(), result.stdout + result.stderr)
-        missing = f"volumes/{'0' * 64}/host.secret"
-        self.assertIn(missing.encode(), self.call(*HOST, AREG_SECURITY_SECRET=missing).stderr)
+        settings = f'security: {{ secret = "{secret}"; }}; seeds = [ "{self.address}" ];'
+        for words in ("areg", "ls"), ("areg-reconfig", "status"), ("areg-lab", "bench"), HOST[:-2]:
+            result = self.call(*words, AREG_SEEDS=settings, AREG_JOIN=settings)
+            self.assertEqual((result.returncode, secret[:8].encode() in result.stderr), (2, False), result)
+        for missing in f"volumes/{'0' * 64}/host.secret", "Users/Ann/Documents/Projects/cluster2/keys/HostKey":
+            self.assertIn(missing.encode(), self.call(*HOST, AREG_SECURITY_SECRET=missing).stderr)
 
     def test_the_commands_for_users_edit_the_file_that_the_gateway_reads(self):
         path = self.dir / "setup/gateway/s3-users.conf"
