@@ -43,7 +43,9 @@ struct held_tags fragments_of_member(struct sim *sim, uint32_t number, unsigned 
     for (const struct stored_entry *own = found.entries; own < found.entries + found.entry_count; own++) {
         const struct entry *entry = &own->entry;
         struct held_tag *held = &tags.at[tags.count++];
-        *held = (struct held_tag){.tag = entry->tag, .version = lineage_version(entry->lineage, entry->tag)};
+        *held = (struct held_tag){.tag = entry->tag,
+                                  .version = lineage_version(entry->lineage, entry->tag),
+                                  .is_confirmed = tag_equal(entry->tag, found.confirmed)};
         add_fragment(held, txn, own,
                      entry->value_bytes == 0 ? holders : voters_common(holders, voters_only(member_index)));
         for (const struct stored_entry *row = found.handoffs; row < found.handoffs + found.handoff_count; row++)

@@ -11,6 +11,7 @@ struct sim;
 struct held_tag {
     struct tag tag;
     struct tag version;
+    bool is_confirmed;
     struct voters intact;
     struct voters rotten;
     struct voters marked; /* the rotten ones that the host has found, also if it has dropped the mark since */

@@ -131,7 +131,10 @@ void repair_done(struct repair *repair, const struct client_done *done)
         repair->listers, PLANTED(PLANT_HANDOFF_DROPPED_EARLY) ? voters_all(repair->post->code.n) : done->members);
     repair->mend.entry = done->entry;
     repair->mend.is_complete = done->is_complete;
-    repair->current = tag_is_zero(repair->newer) ? done->entry.tag : repair->current;
+    if (tag_is_zero(repair->newer)) {
+        repair->current = done->entry.tag;
+        repair->is_current_complete = done->is_complete;
+    }
     repair->fragment = slice_ref(done->pieces[0]);
     repair->mend.entry.lineage = slice_ref(done->pieces[1]);
     repair->state = REPAIR_ANSWERED;
@@ -218,13 +221,36 @@ static void end_with_rest(struct repair *repair)
     end(repair, repair->hollow.bits ? LACK_HOLLOW : repair->stays_missing ? LACK_MISSING : LACK_NOTHING);
 }
 
+/*
+ * Beside a silent member, an abandoned write may pass for the value. The acknowledged one is then an older entry.
+ * Returns the worst flaw of those, and notes their hollow handoffs.
+ */
+static enum lack_kind note_older_flaws(struct repair *repair, const struct stored_register *held)
+{
+    enum lack_kind worst = LACK_NOTHING;
+    for (unsigned i = 0; i < held->entry_count && !repair->is_current_complete; i++) {
+        const struct stored_entry *stored = &held->entries[i];
+        if (tag_compare(stored->entry.tag, held->confirmed) < 0 || tag_compare(stored->entry.tag, repair->current) >= 0)
+            continue;
+        worst = flaw_of(held, stored) > worst ? flaw_of(held, stored) : worst;
+        repair->hollow = voters_union(repair->hollow, handoff_hollow_of(held, stored));
+    }
+    return worst;
+}
+
 /* An entry that is still marked after all newer ones have had their turn is superseded or abandoned. */
 static void turn_to_others(struct repair *repair, const struct stored_register *held)
 {
     const struct stored_entry *newer = find_flawed(held, tag_max(repair->current, repair->newer));
     const struct stored_entry *marked = register_marked(held);
+    const enum lack_kind older_flaw = note_older_flaws(repair, held);
     if (newer) {
         look_at(repair, newer->entry.tag, flaw_of(held, newer));
+    } else if (older_flaw != LACK_NOTHING && repair->has_completed) {
+        end(repair, older_flaw);
+    } else if (older_flaw != LACK_NOTHING) {
+        look_at(repair, TAG_ZERO, older_flaw);
+        go_on(repair, REPAIR_COMPLETE);
     } else if (!marked) {
         end_with_rest(repair);
     } else if (tag_equal(marked->entry.tag, repair->current)) { /* That mark is new. */
@@ -331,10 +357,8 @@ static void await_note(struct repair *repair, struct store_txn *txn, const struc
     drop_result(repair);
     if (mend->handoff.bits ? stored && needs_rebuild(txn, held, stored, mend->handoff)
                            : lack_of(repair, held) != LACK_NOTHING) {
-        if (now_ns >= repair->until_ns && repair->is_unmarking)
-            end_with_rest(repair);
-        else if (now_ns >= repair->until_ns)
-            end(repair, repair->lack);
+        if (now_ns >= repair->until_ns) /* A read may have renewed a mark that was just removed. */
+            end(repair, repair->is_unmarking ? LACK_DAMAGED : repair->lack);
         return;
     }
     if (mend->handoff.bits ? store_handoff_find(held, mend->entry.tag, mend->handoff) != NULL : !repair->is_unmarking) {

@@ -8,6 +8,7 @@
  *
  * These steps rebuild one fragment. They repeat for each hollow or damaged handoff, and for each newer entry with such
  * a flaw, since its write may still complete. The host's own fragment comes last, because storing it removes the mark.
+ * A flaw of an older entry counts until the value is known to be complete, so COMPLETE runs for that, too.
  *
  * A host that has the fragment also confirms its tag and drops needless handoffs, if the code has them.
  * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
@@ -41,14 +42,15 @@ enum repair_state { REPAIR_FREE, REPAIR_DUE, REPAIR_RUNNING, REPAIR_ANSWERED, RE
 struct repair {
     enum repair_state state;
     enum repair_step step;
-    const struct post *post; /* borrowed */
-    struct slice key;        /* counted */
-    struct slice successor;  /* counted; SUCCESSOR: its descriptor */
-    enum lack_kind lack;     /* as far as is known; at the end: what remains */
-    bool stays_missing;      /* the value cannot be stored now */
-    struct voters hollow;    /* the positions that stay hollow for lack of room */
-    struct tag current;      /* the value's tag */
-    struct tag newer;        /* the steps are for this entry; zero: for the value */
+    const struct post *post;  /* borrowed */
+    struct slice key;         /* counted */
+    struct slice successor;   /* counted; SUCCESSOR: its descriptor */
+    enum lack_kind lack;      /* as far as is known; at the end: what remains */
+    bool stays_missing;       /* the value cannot be stored now */
+    struct voters hollow;     /* the positions that stay hollow for lack of room */
+    struct tag current;       /* the value's tag */
+    bool is_current_complete; /* as far as the replies show */
+    struct tag newer;         /* the steps are for this entry; zero: for the value */
     unsigned note_count;
     bool has_completed;    /* the step COMPLETE is over */
     bool is_unmarking;     /* STORE removes the mark of `entry` */

@@ -25,7 +25,7 @@ struct audited_value {
     struct slice key;
     uint32_t key_index; /* UINT32_MAX: the map */
     struct tag version;
-    uint32_t base; /* of the sequence, at the beginning */
+    uint32_t base; /* the first configuration that counts */
     struct spread *spreads;
     size_t spread_count;
     size_t spread_room;
@@ -101,11 +101,29 @@ static struct tag find_map_version(struct sim *sim, const struct sequence *seque
     return TAG_ZERO;
 }
 
+static bool is_confirmed_in(struct sim *sim, const struct audited_value *value, uint32_t number)
+{
+    for (unsigned i = 0; i < sim->configs[number]->config.member_count; i++) {
+        const struct held_tags tags = fragments_of_member(sim, number, i, value->key);
+        for (const struct held_tag *held = tags.at; held < tags.at + tags.count; held++)
+            if (held->is_confirmed && tag_compare(held->version, value->version) >= 0)
+                return true;
+    }
+    return false;
+}
+
+/* A value that is confirmed in a pending `ec` configuration is read only from there, also if its handoffs are hollow.
+ */
 static void add_value(struct audit *audit, struct audited_value value)
 {
-    value.base = value.sequence->base;
-    if (!tag_is_zero(value.version))
-        audit->values[audit->value_count++] = value;
+    const struct sequence *sequence = value.sequence;
+    if (tag_is_zero(value.version))
+        return;
+    const uint32_t last = sequence_last(sequence);
+    const bool has_arrived =
+        code_hands_off(audit->sim->configs[last]->config.code) && is_confirmed_in(audit->sim, &value, last);
+    value.base = has_arrived ? sequence->count - 1 : sequence->base;
+    audit->values[audit->value_count++] = value;
 }
 
 static void list_values(struct audit *audit)

@@ -95,7 +95,8 @@ static enum areg_error read_register(struct sim *sim, uint32_t key_index)
     return sim->ops[op_index].error == AREG_ENOTFOUND ? AREG_OK : sim->ops[op_index].error;
 }
 
-void tolerance_destroy(struct sim *sim)
+/* Without faults: destroy as many hosts as `status` allows, and use all registers and the map on the others. */
+static void try_the_loss(struct sim *sim)
 {
     uint32_t progress[SIM_KEY_MAX] = {0}; /* 0: the key is not read */
     const struct sequence *map = maps_is_founded(sim) ? sequence_find_shard(sim, MAP_SHARD) : NULL;
@@ -221,6 +222,6 @@ bool tolerance_run_under_faults(struct sim *sim)
     watching_end(sim);
     process_crash_all(sim, 0);
     sim_pass(sim, draw_scale(sim, 200 * MS, 10 * SECOND));
-    tolerance_destroy(sim);
+    try_the_loss(sim);
     return false;
 }

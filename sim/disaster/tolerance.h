@@ -11,9 +11,7 @@ struct sim;
 
 /** Choose what such a run needs, as far as the options leave it open. */
 struct sim_options tolerance_shape(struct sim_options options);
-/** The phase with faults. Returns false if it has ended the run, with tolerance_destroy(). */
+/** The phase with faults. Returns false if it has ended the run by destroying hosts. */
 bool tolerance_run_under_faults(struct sim *sim);
-/** Without faults: destroy as many hosts as `status` allows, and read all registers and the map from the others. */
-void tolerance_destroy(struct sim *sim);
 
 #endif

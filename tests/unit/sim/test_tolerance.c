@@ -1,6 +1,9 @@
 /* The tolerance that `status` reports is true, and the check notices each way in which it can be too high. */
+#include "calm.h"
 #include "client/health/findings.h"
 #include "plant_find.h"
+#include "sim/disaster/audit.h"
+#include "sim/fragments.h"
 #include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
@@ -72,14 +75,14 @@ static void a_hollow_handoff_that_is_not_reported_is_found_out(void **state)
 {
     (void)state;
     plant_set(PLANT_HOLLOW_NOT_REPORTED);
-    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_FULL), "is lost with");
+    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_FULL), "the loss of");
 }
 
 static void rot_that_a_host_has_found_is_no_excuse(void **state)
 {
     (void)state;
     mistake = HIDES_DAMAGE;
-    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_ROT | 1U << FAULT_CLOG), "is lost with");
+    assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_ROT | 1U << FAULT_CLOG), "the loss of");
 }
 
 static void a_weak_map_in_a_healthy_cluster_is_found_out(void **state)
@@ -92,6 +95,40 @@ static void a_weak_map_in_a_healthy_cluster_is_found_out(void **state)
     assert_found(options, "the map then needs a rescue");
 }
 
+/* While E is down, the abandoned write on A, B and C looks as if it may have completed. */
+static void a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it(void **state)
+{
+    (void)state;
+    enum { A, B, C, D, E };
+    struct calm calm;
+    calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .reconfigurer_count = 1, .has_repairs = true});
+    struct sim *sim = calm.sim;
+    const struct slice key = sim_key_name(sim, 0);
+    sim->scrub_pace = (struct scrub_pace){.bytes_per_s = 1 << 20};
+    agent_load(sim, A);
+    calm_crash_host(&calm, E);
+    const struct tag tag = calm_do(&calm, 0, CLIENT_PUT, 0, 100)->tag;
+    calm_idle(&calm, SECOND);
+    calm_abandon_put(&calm, 0, 0, 1 << 20, 3);
+    store_set_quota(sim->hosts[D].store, 1, 0);
+    store_set_quota(sim->hosts[E].store, 1, 0);
+    assert_int_equal(store_memory_rot(sim->hosts[A].store, shadow_of(sim, A, 0)->slot, key, tag, 0), AREG_OK);
+    reports_ask_task(sim, A, TASK_SCRUB);
+    calm_idle(&calm, 2 * SECOND);
+
+    calm_start_host(&calm, E);
+    for (unsigned i = 0; i < 10; i++) {
+        calm_idle(&calm, 2 * SECOND);
+        audit_run(sim);
+    }
+    assert_string_equal(calm.report.why, "");
+    store_set_quota(sim->hosts[D].store, 0, 0);
+    calm_idle(&calm, 20 * SECOND);
+    assert_int_equal(fragments_find_rot(sim, 0, key).bits, 0);
+    assert_int_equal(audit_run(sim).tolerance, 1);
+    calm_fini(&calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -99,6 +136,7 @@ int main(void)
         cmocka_unit_test(a_hollow_handoff_that_is_not_reported_is_found_out),
         cmocka_unit_test(rot_that_a_host_has_found_is_no_excuse),
         cmocka_unit_test(a_weak_map_in_a_healthy_cluster_is_found_out),
+        cmocka_unit_test(a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
