@@ -360,6 +360,17 @@ static void put_substitute(struct client *client, struct operation *operation, u
     put_carried(client, operation, false, now_ns);
 }
 
+/*
+ * Whether the value that was found in the target needs no put. A confirmation does not show that: a read also confirms
+ * a value there that is complete only in the source, unless the code has handoffs.
+ */
+static bool has_arrived(const struct ask *ask)
+{
+    const struct code code = ask->config->code;
+    return ask->is_complete &&
+           (ask->chosen < 0 || code_hands_off(code) || code_is_quorum(code, QUORUM_WRITE, ask_chosen_holders(ask)));
+}
+
 static void after_target(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
@@ -374,7 +385,7 @@ static void after_target(struct client *client, struct operation *operation, uin
         put_carried(client, operation, false, now_ns);
     } else if (ask->state == ASK_FAILED || tag_compare(found, operation->lost_floor) < 0) {
         put_substitute(client, operation, now_ns);
-    } else if (ask->is_complete) {
+    } else if (has_arrived(ask)) {
         operation_end(client, operation, AREG_OK);
     } else {
         put(client, operation, now_ns);
@@ -491,7 +502,7 @@ static void after_full_target(struct client *client, struct operation *operation
         return;
     }
     operation->outcome.detail[0] = 0;
-    if (ask->is_complete)
+    if (has_arrived(ask))
         end_with_cost(client, operation, AREG_OK);
     else
         put(client, operation, now_ns);

@@ -129,6 +129,36 @@ static void a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_b
     calm_fini(&calm);
 }
 
+/* The read finds the value complete in the source, and confirms it to the only new member that has room for it. */
+static void a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members(void **state)
+{
+    (void)state;
+    enum { A, B, C, D, E, F };
+    enum { CLIENT, ADMIN };
+    struct calm calm;
+    calm_init(&calm, &(struct calm_options){.code = "repl:3", .host_count = 6, .reconfigurer_count = 1});
+    struct sim *sim = calm.sim;
+    const struct tag tag = calm_do(&calm, CLIENT, CLIENT_PUT, 0, 1 << 20)->tag;
+    calm_idle(&calm, SECOND);
+    store_set_quota(sim->hosts[E].store, 1 << 19, 0);
+    store_set_quota(sim->hosts[F].store, 1 << 19, 0);
+    calm_begin_change(&calm, ADMIN, code_plain(3, 1), (uint32_t[]){D, E, F});
+    calm_idle(&calm, SECOND);
+    assert_int_equal(calm_do(&calm, CLIENT, CLIENT_GET, 0, 0)->error, AREG_OK);
+    calm_idle(&calm, 2 * SECOND);
+    for (uint32_t host = A; host <= C; host++)
+        assert_true(disaster_damage_fragments(sim, host, 0, 0));
+    calm_idle(&calm, 60 * SECOND);
+    assert_string_equal(calm.report.why, "");
+    assert_int_equal(sim->sequence->base, 0);
+
+    store_set_quota(sim->hosts[E].store, 0, 0);
+    reconfigurer_finish(sim, sim->sequence);
+    calm_idle(&calm, 60 * SECOND);
+    assert_int_equal(voters_count(watch_holders(sim, 1, 0, tag)), 2);
+    calm_fini(&calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +167,7 @@ int main(void)
         cmocka_unit_test(rot_that_a_host_has_found_is_no_excuse),
         cmocka_unit_test(a_weak_map_in_a_healthy_cluster_is_found_out),
         cmocka_unit_test(a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it),
+        cmocka_unit_test(a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
