@@ -35,12 +35,15 @@ enum s3_error get_bucket_acl(struct request *request)
                                                           : print_acl(request, acl_of_bucket(&request->bucket));
 }
 
+/* Also in a private bucket it shows the object's own ACL, which counts again when the bucket is opened. */
 enum s3_error get_object_acl(struct request *request)
 {
     const enum s3_error error = source_open(request, request->head.bucket, request->head.key, ACTION_GET_ACL);
+    if (error || acls_are_off(&request->bucket))
+        return error ? error : print_acl(request, ACL_PRIVATE);
     const enum acl own = request->source.label.is_public ? ACL_READ : ACL_PRIVATE;
-    return error ? error
-                 : print_acl(request, acls_are_off(&request->bucket) ? ACL_PRIVATE : acl_of_object(request, own));
+    const enum acl effective = acl_of_object(request, own);
+    return print_acl(request, effective > own ? effective : own);
 }
 
 /* ---------------------------------------------------------------- writing */

@@ -66,6 +66,13 @@ class Acls(RightsTest):
         bob.copy(self.path, self.path, PUBLIC | {"x-amz-metadata-directive": "REPLACE"}).expect(*DENIED)
         bob.get(self.path + "2").expect(404)
 
+    def test_an_object_in_a_closed_bucket_shows_the_acl_that_would_open_it_again(self):
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.s3.put(self.path, headers=PUBLIC).expect()
+        for path, is_shown in (self.bucket, True), (self.path, False):
+            self.s3.put(path, query=ACL, headers=PRIVATE).expect()
+            self.assertEqual(b"AllUsers" in self.s3.get(self.path, query=ACL).expect().body, is_shown)
+
     def test_policies_and_the_user_anonymous_also_open_private_objects(self):
         self.set_policy(statement("GetObject", self.path)).expect(204)
         for path in self.path, self.new_bucket("public") + "/key":
