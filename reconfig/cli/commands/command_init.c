@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define DIR_DEFAULT "areg-setup"
 #define SPREAD_FORMAT "areg-reconfig pool set %s --on all"
@@ -422,21 +423,51 @@ static void print_later_document(const struct later_host *later)
     json_end_document(&json);
 }
 
+static void print_allow_command(const struct later_host *later, const char *file)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    printf("  areg-reconfig allow add %s %s --role host --file ", later->member.id.text,
+           public_key_print(&later->record.key, key));
+    escape_print_shell_word(stdout, file);
+    putchar('\n');
+}
+
+/* Hosts on this machine run in their folders, beside that of the new host. */
+static void print_listing_steps(const struct later_host *later)
+{
+    const struct cluster_view *view = &later->view;
+    bool has_others = false;
+    puts(", but its key is not listed. Add it to the allow file of each host that runs, and send these SIGHUP:");
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!host_is_there(host))
+            continue;
+        char file[WORD_BYTES];
+        snprintf(file, sizeof file, "%s/%s/" SETUP_HOST_SETTINGS, later->path, host->id.text);
+        const bool is_here = address_scope(host->address) == ADDRESS_LOOPBACK && access(file, F_OK) == 0;
+        snprintf(file, sizeof file, "%s/%s/allow.conf", later->path, host->id.text);
+        if (is_here)
+            print_allow_command(later, file);
+        else
+            has_others = true;
+    }
+    if (has_others)
+        print_allow_command(later, "/etc/areg/allow.conf");
+    puts("A host from init-host has had no such file. Add this to its " SETUP_HOST_SETTINGS ", and restart it:\n"
+         "  security.allow = \"allow.conf\";\nNext:");
+}
+
 /* `listing` is the outcome of list_key(). */
 static void print_later_steps(struct later_host *later, enum exit_code listing)
 {
     const struct setup *setup = &later->setup;
     const unsigned index = setup->cluster.host_count - 1;
-    char key[PUBLIC_KEY_TEXT_BYTES];
     fputs("created ", stdout);
     escape_print_message(stdout, later->path);
+    *strrchr(later->path, '/') = 0;
     if (listing)
-        printf(", but its key is not listed. Add it to the allow file of each host that runs, and send these SIGHUP:\n"
-               "  areg-reconfig allow add %s %s --role host --file /etc/areg/allow.conf\nNext:\n",
-               later->member.id.text, public_key_print(&later->record.key, key));
+        print_listing_steps(later);
     else
         printf("%s. Next:\n", setup->is_open ? "" : ", and listed its key");
-    *strrchr(later->path, '/') = 0;
     if (!setup->hosts[index].is_local)
         print_copy(setup, index, later->path);
     print_start(setup, index, later->path);

@@ -272,8 +272,9 @@ static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES]
 
 static enum areg_error refuse_occupied(const char *dir, char why[WHY_TEXT_BYTES])
 {
-    return why_fail(why, AREG_EIO,
-                    "%.300s exists and may hold keys, so it is left as it is; name a new one with -o DIR", dir);
+    return why_fail(
+        why, AREG_EIO,
+        "%.300s exists and may hold keys, so it is left as it is; move it away, or name a new one with -o DIR", dir);
 }
 
 static bool is_empty_directory(const char *path)

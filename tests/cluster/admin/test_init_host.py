@@ -153,11 +153,32 @@ class InitHost(unittest.TestCase):
         self.lose("s2", "s3")
         for name in ("s4", "s5"):
             listing, _, rest = self.init_host(name, code=UNAVAILABLE).partition("Next:")
-            self.paste(listing.replace("/etc/areg", str(self.setup / "s1")))
+            self.paste(listing)
             self.hosts["s1"].send_signal(signal.SIGHUP)
             self.paste(rest)
         self.paste("  " + rest.rpartition("host: ")[2].replace("NEW@ADDRESS", f"s4@tcp://{self.addresses['s4']}"))
         self.await_members("s1", "s4", "s5")
+
+    @harness.slow
+    def test_the_same_if_the_survivor_has_joined_later(self):
+        self.begin(3)
+        self.lose("s1")
+        self.paste(first := self.init_host("s4"))
+        self.await_members("s2", "s3", "s4")
+        key = re.search(r'public = "(\w+)"', (self.setup / "s4/host.secret").read_text())[1]
+        self.site.seeds = str(client := self.setup / "admin/later.conf")
+        client.write_text(f'seeds = ["tcp://{self.addresses["s4"]}/{key}"]; security.secret = "admin.secret";')
+        self.lose("s2", "s3")
+        steps = [self.init_host(name, code=UNAVAILABLE).split("Next:") for name in ("s5", "s6")]
+        self.paste(steps[0][0] + steps[1][0])
+        with open(self.setup / "s4/aregd.conf", "a") as settings:
+            settings.write(steps[0][0].splitlines()[-1])
+        self.lose("s4")
+        self.paste(re.search(r"(?m)^.* &$", first)[0] + steps[0][1] + steps[1][1])
+        rescue = steps[1][1].rpartition("host: ")[2]
+        self.paste("  " + rescue.replace("NEW@ADDRESS", f"s5@tcp://{self.addresses['s5']}"))
+        self.await_members("s4", "s5", "s6")
+        self.assertNotIn("not closed", self.print("secure"))
 
 
 if __name__ == "__main__":
