@@ -85,15 +85,27 @@ static const char *take_name(const char *entry, char name[NAME_BYTES])
     return entry + bytes;
 }
 
+/* A name often lacks its group, as the flag --quota does. The common prefix would make all short names seem similar. */
 static struct hint hint_for(const char *name)
 {
     const char *const *const lists[] = {OF_ONE_PROCESS, SHAREABLE, OF_ENTRY_POINT};
-    const char *nearest[sizeof lists / sizeof lists[0] + 1] = {0};
-    for (size_t i = 0, count = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        nearest[count] = text_suggest(name, lists[i]);
-        count += nearest[count] != NULL;
+    const char *words[(sizeof OF_ONE_PROCESS + sizeof SHAREABLE + sizeof OF_ENTRY_POINT) / sizeof(char *)] = {0};
+    const char *word = name + strlen(PREFIX);
+    const char *meant = strcmp(word, "CONFIG") == 0 ? "SEEDS" : NULL;
+    for (size_t i = 0, count = 0; i < sizeof lists / sizeof lists[0]; i++)
+        for (const char *const *known = lists[i]; *known; known++)
+            words[count++] = *known + strlen(PREFIX);
+    for (const char *const *known = words; *known && !meant; known++) {
+        const char *gap = strchr(*known, '_');
+        if (gap &&
+            (strcmp(gap + 1, word) == 0 || (strncmp(*known, word, strlen(word)) == 0 && *known + strlen(word) == gap)))
+            meant = *known;
     }
-    return text_hint(name, nearest);
+    meant = meant ? meant : text_suggest(word, words);
+    struct hint hint = {""};
+    if (meant)
+        snprintf(hint.text, sizeof hint.text, " (did you mean \"" PREFIX "%s\"?)", meant);
+    return hint;
 }
 
 static bool find_warning(const char *entry, char warning[WHY_TEXT_BYTES])

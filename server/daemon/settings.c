@@ -306,6 +306,8 @@ static enum areg_error blame(const struct settings *settings, enum setting_id id
                              const char *problem)
 {
     const struct setting_text *setting = &settings->texts[id];
+    if (!setting->text[0] && SETTINGS[id].unit == SETTING_AS_PATH)
+        return why_fail(why, AREG_EINVAL, "%.200s: %s must not be empty", setting->origin, SETTINGS[id].name);
     const char *cause = cause_of(SETTINGS[id].unit, setting->text);
     snprintf(why, CONF_WHY_BYTES, "%.200s: %s %s, not \"%.100s\"%s%s", setting->origin, SETTINGS[id].name, problem,
              strchr(setting->text, '=') ? shown_path(setting->text) : setting->text, cause ? ": " : "",

@@ -35,6 +35,12 @@ class Variables(unittest.TestCase):
             self.assertNotIn(b"hush", said)
         self.assertIn(b"areg-entrypoint", self.call("areg", "ls", AREG_SEEDS_TEXT="text").stderr)
 
+    def test_the_name_of_a_flag_leads_to_its_variable_and_no_name_to_an_unrelated_one(self):
+        meant = {"QUOTA": "STORAGE_QUOTA", "SECRET": "SECURITY_SECRET", "METRICS": "METRICS_LISTEN", "CONFIG": "SEEDS",
+                 "USERS": "S3_USERS", "HOST": "", "": ""}
+        said = self.call("areg", "ls", **{f"AREG_{name}": "x" for name in meant}).stderr.decode()
+        self.assertEqual(dict(re.findall(r'AREG_(\w*) is ignored(?:.*"AREG_(\w+))?', said)), meant)
+
     def test_an_empty_variable_for_value_keys_starts_no_client(self):
         for words in ("areg", "put", "key", "value"), ("areg-s3", "serve", "--users", "setup/gateway/s3-users.conf"):
             result = self.call(*words, AREG_SEEDS=self.address, AREG_S3_LISTEN="127.0.0.1:0", AREG_SECURITY_VALUES="")
@@ -67,7 +73,7 @@ class Variables(unittest.TestCase):
                 for others in ({}, key) if "ALLOW" in name else ({},):
                     result = self.call(*before, *HOST, "--check", **others, **{f"AREG_SECURITY_{name}": ""})
                     self.assertEqual(result.returncode, 2, result)
-                    self.assertRegex(result.stderr.decode().splitlines()[-1], f"AREG_SECURITY_{name}.* empty")
+                    self.assertRegex(result.stderr.decode().splitlines()[-1], f"AREG_SECURITY_{name}.* empty(?!, not)")
         self.assertEqual(self.call(*HOST, "--check", **key, AREG_SECURITY_ALLOW_TEXT="closed = true;").returncode, 2)
         must(self.call("aregd", "--check", "-c", "setup/s1/aregd.conf", AREG_SECURITY_SECRET_TEXT=""))
 
