@@ -22,7 +22,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from .figure import Figure, Point, make_figure
-from .quantity import number_text, quantity_of, unit_for, value_text
+from .quantity import axis_label, number_text, operation_noun, quantity_of, unit_for, value_text
 from .run import DataError, Run
 
 COLUMN_INCHES = 3.35
@@ -30,6 +30,7 @@ PAGE_INCHES = 7.0
 PANEL_INCHES = {1: 2.1, 2: 1.9, 3: 1.75}  # height, by the number of columns
 CHARACTER_INCHES = 0.062  # mean width of a character in tick labels
 TICK_COUNT_MAX = 9  # of a logarithmic axis that has a tick for each value
+MARGIN = 0.05  # between the data and the frame, as a share of the axis
 
 SVG = "{http://www.w3.org/2000/svg}"
 COLOURS = ("#0a5fa5", "#d55e00", "#00845f", "#a03a80", "#1a1a1a", "#c08a00", "#4aa3df", "#7a7a7a")
@@ -55,16 +56,15 @@ SETTINGS = {
 class _Axis:
     """One axis: maps values in base units to positions, and provides its ticks and label."""
 
-    def __init__(self, column: str, values: list[float], is_log: bool, is_share: bool = False, name: str = "") -> None:
-        quantity = quantity_of(column)
-        self.kind = quantity.kind
+    def __init__(self, column: str, label: str, values: list[float], is_log: bool, is_share: bool = False) -> None:
+        self.kind = quantity_of(column).kind
         self.values = sorted({value for value in values if math.isfinite(value) and (value > 0 or not is_log)})
         self.is_log = is_log and not is_share
         self.is_tail = is_log and is_share  # 90 %, 99 %, 99.9 % are equally far from each other
         unit = unit_for(self.kind, self.values[-1] if self.values else 0)
         # Ticks of a logarithmic axis have units of their own.
         self.unit = 1.0 if self.is_log else unit.in_base
-        self.label = "share of operations" if is_share else name or quantity.label
+        self.label = label
         if unit.name and not self.is_log:
             self.label += f" ({unit.name})"
 
@@ -247,6 +247,16 @@ def _set_names(axes: Any, names: list[str], inches: float) -> None:
     axes.set_xticks(range(len(names)), [name[:40] for name in names] if is_turned else lines, **turn)
 
 
+def _linear_limits(kind: str, panels: list[_Panel]) -> tuple[float, float]:
+    """The ends of the y axis. It includes zero, where bars stand on the frame; the frame would hide a line."""
+    low = min(0, *(panel.axes.dataLim.y0 for panel in panels))
+    high = max(1 if kind == "cdf" else 0, *(panel.axes.dataLim.y1 for panel in panels))
+    if high == low:
+        high = 1
+    margin = MARGIN * (high - low)
+    return 0 if kind == "bars" and low == 0 else low - margin, high + margin
+
+
 def _draw(figure: Figure) -> Any:
     count = len(figure.panels)
     columns = 1 if figure.kind == "timeline" or count == 1 else 2 if count in (2, 4) else 3
@@ -258,8 +268,10 @@ def _draw(figure: Figure) -> Any:
     points = [point for panel in figure.panels for series in (panel.series, panel.bounds)
               for some in series.values() for point in some]  # fmt: skip
     is_cdf = figure.kind == "cdf"
-    x = _Axis(figure.x, [point.x for point in points], figure.log_x and not figure.names, name=figure.x_label)
-    y = _Axis(figure.y, [point.y for point in points], figure.log_y, is_share=is_cdf)
+    x_label = figure.x_label or axis_label(figure.x, figure.op)
+    y_label = f"share of {operation_noun(figure.op)}s" if is_cdf else axis_label(figure.y, figure.op)
+    x = _Axis(figure.x, x_label, [point.x for point in points], figure.log_x and not figure.names)
+    y = _Axis(figure.y, y_label, [point.y for point in points], figure.log_y, is_share=is_cdf)
     panels = [_Panel(axes, figure, index, x, y) for index, axes in enumerate(grid.flat[:count])]
     first = panels[0].axes
     first.set_xscale("log" if x.is_log else "linear")
@@ -271,7 +283,7 @@ def _draw(figure: Figure) -> Any:
         else:
             panel.axes.set_title(textwrap.fill(panel.panel.title, int(inches / CHARACTER_INCHES)), loc="left", y=1)
     if not y.is_log:
-        first.set_ylim(None if y.values and y.values[0] < 0 else 0, 1 if is_cdf and not y.is_tail else None)
+        first.set_ylim(_linear_limits(figure.kind, panels))
     if figure.names:
         _set_names(first, figure.names, inches)
         first.set_xlim(-0.5, len(figure.names) - 0.5)
@@ -285,8 +297,8 @@ def _draw(figure: Figure) -> Any:
         axes.tick_params(labelbottom=index + columns >= count)
     label_x, label_y = ((first.set_xlabel, first.set_ylabel) if count == 1 else
                         (drawing.supxlabel, drawing.supylabel))  # fmt: skip
-    label_x(quantity_of(figure.x).label if figure.names and not figure.x_label else x.label, fontsize=8)
-    label_y(y.label, fontsize=8)
+    label_x(x_label if figure.names else x.label, fontsize=8)
+    label_y(textwrap.fill(y.label, int((rows * PANEL_INCHES[columns] - 0.2) / CHARACTER_INCHES)), fontsize=8)
     if handles := _legend_of(figure):
         _add_legend(drawing, handles)
     drawing.draw_without_rendering()  # layout is slow, so do it once for all formats

@@ -74,6 +74,7 @@ class Figure:
     labels: list[str]  # of the series
     panels: list[Panel]
     x_label: str = ""  # in place of the column's name
+    op: str = ""  # the kind of operation, if it shows only one
 
     @property
     def points(self) -> list[Point]:
@@ -191,13 +192,15 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     window_s = _window_s(table)
     op_counts = {(row.get("point"), row.get("repeat"), row.get("op")): row.get("ops", "") for row in points}
     failed_trials = {(row.get("point"), row.get("repeat"), row.get("op")) for row in points if _count(row, *FAILURES)}
+    # Without a success, a latency is only the time until the operations fail, and the space that of earlier values.
+    needs_success = y in PERCENTILES or y.endswith("_values_rest")
     has_outage = False
     for number, row in enumerate(points if table is run.points else table.rows):
         point = row if table is run.points else point_of.get(tuple(row[name] for name in shared))
         if not point or panels.index(point) >= GROUP_COUNT_MAX:
             continue
-        if row is point and y in PERCENTILES and row.get("ok") == "0" and number_of(row.get("ops", "")) > 0:
-            has_outage = True  # Its latency is only the time until the operations fail.
+        if row is point and needs_success and row.get("ok") == "0" and number_of(row.get("ops", "")) > 0:
+            has_outage = True
             continue
         if has_names:
             key = float(names.setdefault(cell_text(x, row[x]) or "none", len(names)))
@@ -223,6 +226,8 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     figure = Figure(kind, title[0].upper() + title[1:], "", x, y, plot["log_x"], plot["log_y"] and kind != "bars",
                     list(names), series.labels(), [Panel(title) for title in panels.labels()[:GROUP_COUNT_MAX]])
     figure.x_label = clean(plot.get("x_label", ""))
+    if len(ops := {row.get("op", "") for row in points}) == 1:
+        figure.op = ops.pop()
     _add_points(figure, measured, rough, failed)
     if failed_count := sum(_count(row, *FAILURES) for row in points):
         figure.note += f" {failed_count:,.0f} of {sum(_count(row, 'ops') for row in points):,.0f} operations failed"

@@ -65,7 +65,15 @@ LABELS = {
     "bound_stored_values": "bound of fragments", "bound_latency_us": "bound of latency",
     "whole_share": "share of shards rebuilt", "whole_s": "time to rebuild", "full_s": "time to rebuild all",
     "bound_full_s": "bound of time to rebuild all", "cpu_s": "CPU", "virtual_s": "virtual time",
+    "read_p99_us": "99 % latency of reads",
 }  # fmt: skip
+
+# Labels for an axis that shows one kind of operation, such as "read". Storage and CPU belong to all kinds together.
+OPERATION_LABELS = {
+    "ops": "{}s", "ok": "successful {}s", "failed": "failed {}s", "unknown": "{}s of unknown outcome",
+    "ops_per_s": "{}s a second", "on_time_share": "share of {}s on time",
+}  # fmt: skip
+OPERATION_NOUNS = {"txn": "transaction", "multi": "read-only transaction"}
 
 # Formats for the values of parameters. Others are printed as "LABEL VALUE".
 PHRASES = {
@@ -105,6 +113,22 @@ def quantity_of(column: str) -> Quantity:
             kind, to_base, words = meaning
             break
     return Quantity(kind, to_base, LABELS.get(column, name.replace("_", " ") + words + per_op))
+
+
+def operation_noun(op: str) -> str:
+    """A cell of the column `op` in words: "urgent write" for "urgent.write"."""
+    group, _, kind = op.rpartition(".")
+    return f"{group} {OPERATION_NOUNS.get(kind, kind)}".strip() or "operation"
+
+
+def axis_label(column: str, op: str) -> str:
+    """The label of a column in the rows of one kind of operation; `op` is empty for several kinds."""
+    label, noun = quantity_of(column).label, operation_noun(op)
+    if not op or "cpu" in column:
+        return label
+    if column in OPERATION_LABELS:
+        return OPERATION_LABELS[column].format(noun)
+    return f"{label} of {noun}s" if label.endswith("latency") else label.replace("per operation", f"per {noun}")
 
 
 def is_cost(column: str) -> bool:

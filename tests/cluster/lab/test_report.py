@@ -174,6 +174,22 @@ class Plots(WithRuns):
                 self.assertTrue(left - 0.2 <= box[0] <= box[2] <= right + 0.2, f"{name}: {key} {box}")
                 self.assertTrue(top - 0.2 <= box[1] <= box[3] <= bottom + 0.2, f"{name}: {key} {box}")
 
+    def test_hosts_down_plots_stored_bytes_names_the_operations_and_keeps_lines_off_the_frame(self):
+        run = self.dir / "hosts-down"
+        harness.must(lab("exp", "run", "hosts-down", "-q", "-o", run, "--set", "workload.run=1s"))
+        pictures = {path.name: path.read_bytes() for path in sorted(run.glob("plots/*.svg"))}
+        self.enterContext(unittest.mock.patch.dict(self.pictures, pictures))
+        labels = "fragments at rest", "median latency of writes", "median latency of reads", "successful writes"
+        for name, label in zip(pictures, labels, strict=True):
+            self.assertIn(label, " ".join(self.texts(name)))
+        _, top, _, bottom = box_of(self.groups("01-lines.svg", "panel-0-line-0")["panel-0-line-0"])
+        self.assertEqual(top, bottom, "repl:5 stores five copies, also while it sends fewer")
+        for name in (name for name in self.pictures if name.endswith(".svg")):
+            areas = self.areas(name)
+            for key, group in self.groups(name, r"panel-\d+-(line|bound)-.*").items():
+                gaps = [abs(line - frame) for line, frame in zip(box_of(group), areas[int(key.split("-")[1])])]
+                self.assertGreater(min(gaps), 2, f"{name}: {key}")
+
     def test_pictures_fit_a_column_or_a_page_of_a_paper_and_their_type_is_readable(self):
         for name in self.pictures:
             if name.endswith(".svg"):
