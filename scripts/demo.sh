@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Changes the code, hosts and size of a local cluster while clients read and write, spreads its data over a new host,
-# makes hosts fail, and checks the clients' history. Installs missing packages and builds first. Exits with 0 if all
-# checks pass. All files are in build/demo/, and no process is left running.
+# makes hosts fail, and checks the clients' history. Installs missing packages and builds first. It fails only for a
+# wrong result, however slow the machine is. All files are in build/demo/, and no process is left running.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -12,24 +12,33 @@ key_count=1000
 value_kib=16
 shard_count=64
 window_ms=3000
-# A change may raise the 99th percentile of the latency by at most this factor.
-rise_max=5
-
-case "${1:-}" in
-'') ;;
---quick) # the same steps, too short for meaningful latencies
-    window_ms=300
-    shard_count=16
-    rise_max=1000
-    ;;
-*)
-    echo "usage: scripts/demo.sh [--quick]" >&2
-    exit 2
-    ;;
-esac
+timeout=(--timeout 2m) # A busy machine makes operations slow, but must not make them fail.
 
 demo=build/demo
-bin=build/release/bin
+bin=
+
+usage() {
+    cat <<'EOT'
+usage: scripts/demo.sh [--quick] [--bin DIR]
+
+  --quick    the same steps, too short for meaningful latencies
+  --bin DIR  use the programs in DIR, a path from the root of the checkout (default: build the release)
+EOT
+}
+
+while (($#)); do
+    case $1 in
+    --quick) window_ms=300 shard_count=16 ;;
+    --bin)
+        [[ $# -ge 2 ]] || { usage >&2 && exit 2; }
+        bin=$2
+        shift
+        ;;
+    --help | -h) usage && exit 0 ;;
+    *) usage >&2 && exit 2 ;;
+    esac
+    shift
+done
 
 # ---------------------------------------------------------------- output
 
@@ -84,25 +93,10 @@ max() {
 # ---------------------------------------------------------------- measurements
 
 p99_read=0 p99_write=0 # of the last window, in microseconds
-problems=()
-unsettled=() # the change whose next window is awaited: its name and p99s, and those of the window before
-changes=()   # RISE:NAME for each change; RISE is the ratio of its p99 to that of the adjacent windows, in tenths
-noise=10     # the same ratio between thirds of a window in which nothing happens
 
 # The larger of the p99 ratios $1/$3 (reads) and $2/$4 (writes), in tenths.
 rise() {
     max $(($1 * 10 / ($3 > 0 ? $3 : 1))) $(($2 * 10 / ($4 > 0 ? $4 : 1)))
-}
-
-# Compare a change with the windows before and after it, and count the smaller rise. More hosts on the same cores, or
-# other programs, also slow down the window after the change; that part of the rise is not caused by the transfer.
-settle_change() {
-    ((${#unsettled[@]})) || return 0
-    local before after
-    before=$(rise "${unsettled[@]:1:4}")
-    after=$(rise "${unsettled[@]:1:2}" "$p99_read" "$p99_write")
-    changes+=("$((before < after ? before : after)):${unsettled[0]}")
-    unsettled=()
 }
 
 # The rows of reads and of writes of the last $1 milliseconds.
@@ -110,24 +104,8 @@ summarize() {
     "$bin/areg-lab" summary --csv --last "$1ms" "$demo"/load-*.jsonl | grep -E '^[^,]*,(read|write),' | cut -d, -f1-10
 }
 
-# Let the load go on for a third of a window, three times, and see how much its p99 differs by itself.
-measure_noise() {
-    local part_ms=$((window_ms / 3)) before=() p99s
-    for _ in 1 2 3; do
-        nap_ms "$part_ms"
-        mapfile -t p99s < <(summarize "$part_ms" | cut -d, -f9)
-        if ((${#before[@]})); then
-            noise=$(max "$noise" "$(rise "${p99s[@]}" "${before[@]}")")
-            noise=$(max "$noise" "$(rise "${before[@]}" "${p99s[@]}")")
-        fi
-        before=("${p99s[@]}")
-    done
-}
-
-# measure quiet|event|change: let the load go on until the event's window is over, and print the window's
-# throughput, and latencies in milliseconds.
+# Let the load go on until the event's window is over, and print the window's throughput, and latencies in milliseconds.
 measure() {
-    [[ $1 != quiet ]] || measure_noise
     local left_ms=$((event_ms + window_ms - $(clock_ms)))
     ((left_ms <= 0)) || nap_ms "$left_ms"
     local elapsed_ms=$(($(clock_ms) - event_ms))
@@ -144,27 +122,7 @@ measure() {
     ((p99_read == 0)) || ratio=x$(tenths "$(rise "${p99s[@]}" "$p99_read" "$p99_write")")
     printf '  %7s %6s %7s  %8s %6s %7s  %7s  %s%6s%s  %s\n' \
         "${cells[@]}" "$(tenths $((longest_us / 100)))" "$colour" "$failed_count" "$plain" "$ratio"
-    local before=("$p99_read" "$p99_write")
     p99_read=${p99s[0]} p99_write=${p99s[1]}
-    settle_change
-    [[ $1 != change ]] || unsettled=("$event_name" "${p99s[@]}" "${before[@]}")
-}
-
-# A rise within the machine's own noise is not blamed on the change.
-check_changes() {
-    local limit change rise worst=0
-    limit=$(max $((10 * rise_max)) "$noise")
-    for change in "${changes[@]}"; do
-        rise=${change%%:*}
-        worst=$(max "$worst" "$rise")
-        ((rise <= limit)) || problems+=("${change#*:}: the 99th percentile rose to x$(tenths "$rise")")
-    done
-    if ((worst <= 10 * rise_max)); then
-        echo "    changes raised the 99th percentile to x$(tenths "$worst") at most (limit: x$rise_max)"
-    elif ((worst <= limit)); then
-        echo "    a change raised the 99th percentile to x$(tenths "$worst"), maybe due to other programs:"
-        echo "    on this machine it varies by x$(tenths "$noise") without any change"
-    fi
 }
 
 # ---------------------------------------------------------------- beginning and end
@@ -187,8 +145,11 @@ leave() {
     exit "$exit_code"
 }
 
-scripts/setup.sh
-scripts/build.sh release areg aregd areg-lab areg-reconfig
+if [[ -z $bin ]]; then
+    scripts/setup.sh
+    scripts/build.sh release areg aregd areg-lab areg-reconfig
+    bin=build/release/bin
+fi
 
 trap leave EXIT
 trap 'exit 130' INT
@@ -201,9 +162,12 @@ rm -rf "$demo"
 mkdir -p "$demo"
 
 export AREG_LAB_DIR=$demo/cluster
-areg() { "$bin/areg" "$@"; }
-host() { "$bin/areg-lab" host "$@"; }
-reconfig() { "$bin/areg-reconfig" "$@" --plans "$demo/plans"; }
+areg() { "$bin/areg" "$@" "${timeout[@]}"; }
+lab() { "$bin/areg-lab" "$@" "${timeout[@]}"; }
+host() { lab host "$@"; }
+reconfig() { "$bin/areg-reconfig" "$@" --plans "$demo/plans" "${timeout[@]}"; }
+# The cluster is "degraded" or "at risk" while slow hosts are still catching up.
+status() { reconfig status "$@" || (($? == 10 || $? == 11)); }
 
 # Make a change, and save the output of areg-reconfig.
 change() {
@@ -222,7 +186,7 @@ change() {
 
 remark_shards() {
     local counts
-    counts=$(reconfig status | awk '$2 ~ /^tcp:/ { printf "%s:%s ", $1, $8 }')
+    counts=$(status | awk '$2 ~ /^tcp:/ { printf "%s:%s ", $1, $8 }')
     remark "shards on each host: $counts"
 }
 
@@ -246,7 +210,7 @@ echo
 heading
 
 event "5 hosts start: repl:5"
-AREG_SEEDS=$("$bin/areg-lab" up -q -n 5 --code repl:5 --transactional --shards "$shard_count")
+AREG_SEEDS=$(lab up -q -n 5 --code repl:5 --transactional --shards "$shard_count")
 export AREG_SEEDS
 note "on 127.0.0.1, data synced to disk; a transactional pool: with locks, TTLs and leases"
 
@@ -260,71 +224,72 @@ note "tag $tag"
 event "start the load"
 for ((i = 0; i < process_count; i++)); do
     "$bin/areg-lab" bench --mix a --clients "$clients_per_process" --keys "$key_count" --value "${value_kib}KiB" \
-        --run 10m --first-client $((i * clients_per_process)) \
+        --run 1h "${timeout[@]}" --first-client $((i * clients_per_process)) \
         --history "$demo/load-$i.jsonl" --json >"$demo/load-$i.json" &
     loads+=($!)
 done
 # No process reads anything before it has written all registers once.
 has_read() {
-    "$bin/areg-lab" summary --csv "$1" 2>/dev/null | grep -q '^[^,]*,read,[1-9]'
+    "$bin/areg-lab" summary --csv "$1" 2>/dev/null | grep '^[^,]*,read,[1-9]' >/dev/null
 }
 for ((i = 0; i < process_count; i++)); do
     until has_read "$demo/load-$i.jsonl"; do
-        (($(clock_ms) - started_ms < 30000)) || { echo "the load did not start within 30 s" >&2 && exit 1; }
+        (($(clock_ms) - started_ms < 600000)) || { echo "the load did not start within 10 minutes" >&2 && exit 1; }
+        kill -0 "${loads[i]}" 2>/dev/null || { echo "the load has ended early" >&2 && exit 1; }
         sleep 0.1
     done
 done
 note "$process_count processes x $clients_per_process clients read and write $key_count registers of $value_kib KiB"
 
 event "steady load"
-measure quiet
+measure
 
 event "recode: repl:5 -> ec:3+2"
 change apply recode ec:3+2 -m "a third of the disks"
-measure change
+measure
 remark "$applied"
 
 event "steady load"
-measure quiet
+measure
 
 event "kill s3 and s5 (kill -9)"
 host s3,s5 kill
-measure event
+measure
 
 event "steady load"
-measure quiet
+measure
 
 event "replace them by new hosts: s6 s7"
 change apply replace s3 "$(host s6 add)" replace s5 "$(host s7 add)" -m "s3 and s5 are gone"
-measure change
+measure
 remark "$applied"
 
 event "steady load"
-measure quiet
+measure
 
 event "add s8 s9 s10 s11: ec:6+3"
 mapfile -t comes < <(host s8,s9,s10,s11 add)
 change apply recode ec:6+3 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" \
     -m "to survive any three"
-measure change
+measure
 remark "$applied"
 
 event "steady load"
-measure quiet
+measure
 
 event "add s12 s13: the data spreads"
 mapfile -t comes < <(host s12,s13 add)
 change host add "${comes[@]}" -m "more space"
-measure change
+measure
 remark "$applied"
 remark_shards
 
 event "steady load"
-measure quiet
+measure
 
 event "freeze s4 (SIGSTOP)"
 host s4 pause
-measure event
+measure
 
 event "read the 8 MiB without s4"
 areg get large -o "$demo/large.back"
@@ -333,7 +298,7 @@ note "the same bytes"
 
 event "let s4 continue"
 host s4 resume
-measure event
+measure
 
 event "stop the load"
 for pid in "${loads[@]}"; do
@@ -347,24 +312,17 @@ note "$(cat "$demo"/load-*.jsonl | wc -l) operations recorded"
 
 event "measure the storage"
 nap_ms 1000
-stored=$(reconfig status --json | python3 -c 'import json, sys
+stored=$(status --json | python3 -c 'import json, sys
 print(sum(host["status"]["store"]["fragment_bytes"] for host in json.load(sys.stdin)["hosts"]))')
 live=$((key_count * value_kib * 1024 + (8 << 20)))
 ratio=$(awk -v stored="$stored" -v live="$live" 'BEGIN { printf "%.2f", stored / live }')
 note "the hosts store $ratio bytes for each byte of the values"
 
 event "stop the hosts"
-"$bin/areg-lab" down -q
+lab down -q
 note "all hosts are down"
 
 echo
 echo "${bold}verdict${plain} on the operations of all clients:"
-if ! "$bin/areg-lab" check --expect-no-failures "$demo"/load-*.jsonl >"$demo/verdict"; then
-    problems+=("the history is not correct: see $demo/verdict")
-fi
-sed "s/^/    /; s/^    linearizable/    ${green}linearizable${plain}/" "$demo/verdict"
-check_changes
-if ((${#problems[@]})); then
-    printf "    ${red}%s${plain}\n" "${problems[@]}"
-    exit 1
-fi
+"$bin/areg-lab" check --expect-no-failures "$demo"/load-*.jsonl | tee "$demo/verdict" |
+    sed "s/^/    /; s/^    linearizable/    ${green}linearizable${plain}/"

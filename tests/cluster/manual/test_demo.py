@@ -11,7 +11,7 @@ class Demo(unittest.TestCase):
         return harness.run([str(SOURCE_DIR / "scripts" / "demo.sh"), *flags], seconds_max=300)
 
     def test_hosts_and_codes_change_under_load_and_no_operation_fails(self):
-        result = self.run_demo("--quick")
+        result = self.run_demo("--quick", "--bin", harness.BIN_DIR)
         text = result.stdout.decode()
         self.assertEqual(result.returncode, 0, text + result.stderr.decode())
         for configuration in ("c1 ec:3+2", "c2 ec:3+2 on s1 s2 s6 s4 s7", "c3 ec:6+3"):
