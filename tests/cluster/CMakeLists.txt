@@ -216,6 +216,7 @@ cluster_test(upgrade suite NO_SANITIZER SECURE never)
 cluster_more(upgrade long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(upgrade_first long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(upgrade_second long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(upgrade_third long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(wheel suite NO_SANITIZER)
 cluster_more(wheel long ENVIRONMENT AREG_TEST_SLOW=1)
 

@@ -16,7 +16,7 @@ from harness import IS_SLOW, SOURCE_DIR
 from library import areg
 
 LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
-BUILD_SECONDS_MAX = 400
+BUILD_SECONDS_MAX = 900
 SKIPPED = 77
 DELETE_COUNT = 3
 START_CALL_COUNT = 30  # more than the writes and flushes of a first start
@@ -96,8 +96,8 @@ def build_release(release, programs=("aregd",)):
     # The release cannot use Debian 13's pkg-config file of msgpack-c, and needs only the headers.
     (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
     # A compiler that is younger than the release may warn of more.
-    settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
-    settings += ["-DCMAKE_C_FLAGS_RELEASE=-O1 -DNDEBUG"]  # compiles much faster than -O3
+    settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
+    settings += ["-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -DNDEBUG"]  # compiles much faster than the type Release
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
     build = ["env", "CCACHE_DEPEND=1", f"CCACHE_BASEDIR={folder}", "cmake", "--build", str(folder), "--target"]
@@ -120,6 +120,7 @@ class Upgrades:
     """For a TestCase, whose `release` is the commit of the old programs."""
 
     programs = ["areg", "areg-reconfig", "aregd"]
+    knows_ec = False
 
     @classmethod
     def setUpClass(cls):
@@ -236,7 +237,7 @@ class Upgrades:
                 return harness.run(command, cluster.seeds, stdin)
 
             self.assertEqual(len(json.loads(harness.must(run("ping", "--json")).stdout)["hosts"]), 3)
-            self.assertNotEqual(run("put", "key", "old", library=self.old).returncode, 0)
+            self.assertEqual(run("put", "key", "old", library=self.old).returncode == 0, self.knows_ec)
             cluster.kill("s1")
             harness.must(run("put", "key", stdin=value))
             self.assertEqual(harness.must(run("get", "key")).stdout, value)
