@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Installs the packages that are missing for building areg. Debian 12 and 13 and Ubuntu 24.04 all have them under these
-# names. If none is missing, it needs no root, touches no network and prints nothing.
+# names. It first shows their size. If none is missing, it needs no root, touches no network and prints nothing.
 #
-#   --checks    also install the tools that check the sources, the manual pages and the completions
-#   --tests     install the extra packages for tests of applications and reports: the languages of
-#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws
-#               reports, S3 clients, and a browser, about 1 GB together
-#   --packages  install the tools that build and check Debian packages
-#   --full      install the extra packages for the long tests, which make and boot a bare Debian, and build the
-#               container image
-#   --arm64     install the cross compiler for arm64, and qemu
+# Each of these flags adds packages:
+#   --checks    the tools that check the sources, the manual pages and the completions
+#   --tests     the programs that tests use beside areg: the languages of docs/use/languages.md, valgrind, spin,
+#               tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws reports, S3 clients, and a browser
+#   --packages  the tools that build and check Debian packages
+#   --full      those of the long tests, which make and boot a bare Debian, and build the container image
+#   --arm64     the cross compiler for arm64, and qemu
+#
 #   --list      only print the packages of the libraries that areg needs on every processor
 set -euo pipefail
 
@@ -21,13 +21,9 @@ libraries=(
 packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "${libraries[@]}")
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
-[[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git man-db mypy zsh)
-[[ ${1-} != --packages ]] || packages=(debhelper dh-python lintian)
-[[ ${1-} != --full ]] || packages=(buildah debootstrap systemd-container)
-# The package without a version in its name would remove gcc-multilib.
-[[ ${1-} != --arm64 ]] || packages=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user)
-if [[ ${1-} == --tests ]]; then
-    packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
+
+add_test_packages() {
+    packages+=(chromium fonts-dejavu-core git libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
     packages+=(awscli openssl python3-boto3 rclone restic s3cmd)
     # A toolchain that was installed without apt is fine, too.
@@ -36,7 +32,20 @@ if [[ ${1-} == --tests ]]; then
     command -v rustc >/dev/null || packages+=(rustc)
     command -v npm >/dev/null || packages+=(nodejs npm)
     command -v promtool >/dev/null || packages+=(prometheus)
-fi
+}
+
+for flag; do
+    case $flag in
+    --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) ;;
+    --tests) add_test_packages ;;
+    --packages) packages+=(debhelper dh-python lintian) ;;
+    --full) packages+=(buildah debootstrap systemd-container) ;;
+    # The package without a version in its name would remove gcc-multilib.
+    --arm64) packages+=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user) ;;
+    *) echo "usage: scripts/setup.sh [--checks] [--tests] [--packages] [--full] [--arm64] | --list" >&2 && exit 2 ;;
+    esac
+done
+mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
 
 is_installed() {
     [[ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" == installed ]]
@@ -54,8 +63,9 @@ done
 # The Node.js example calls C through koffi.
 install_koffi() {
     local folder=build/npm
-    [[ ${1-} != --tests || -d $folder/node_modules/koffi ]] ||
-        npm install --silent --no-audit --no-fund --prefix "$folder" koffi
+    [[ " $* " == *" --tests "* && ! -d $folder/node_modules/koffi ]] || return 0
+    echo "setup: installing koffi from npm into $folder"
+    npm install --silent --no-audit --no-fund --prefix "$folder" koffi
 }
 if ((${#missing[@]} == 0)); then
     install_koffi "$@"
@@ -73,20 +83,26 @@ else
 fi
 
 install_missing() {
-    "${as_root[@]}" DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${missing[@]}"
+    "${as_root[@]}" LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get install -q --no-install-recommends "$@" \
+        "${missing[@]}"
+}
+
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+fail() {
+    tail -n 20 "$log" >&2
+    echo "setup: could not install ${missing[*]}" >&2
+    exit 1
 }
 
 echo "setup: installing ${missing[*]}"
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-# The package lists may be missing or too old: update them if the first try fails.
-if ! install_missing >"$log" 2>&1; then
-    if ! { "${as_root[@]}" apt-get update -q && install_missing; } >"$log" 2>&1; then
-        tail -n 20 "$log" >&2
-        echo "setup: could not install ${missing[*]}" >&2
-        exit 1
-    fi
-fi
+# The package lists may be missing or too old. An unreachable source need not be one that has these packages.
+"${as_root[@]}" apt-get update -q >"$log" 2>&1 || true
+install_missing -y --print-uris >>"$log" 2>&1 || fail
+sed -nE -e 's/.* ([0-9]+) newly installed.*/setup: with their dependencies, these are \1 new packages/p' \
+    -e 's|^Need to get ([^/]*B)[/ ].*archives.*|setup: \1 to download|p' \
+    -e 's/^After this operation, (.*B) of additional.*/setup: \1 on the disk/p' "$log"
+install_missing -y >"$log" 2>&1 || fail
 # These packages start a service, which nobody has asked for: tests start their own.
 declare -A services=([prometheus]=prometheus [openssh-server]=ssh)
 for package in "${missing[@]}"; do

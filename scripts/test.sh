@@ -1,38 +1,36 @@
 #!/usr/bin/env bash
-# Runs every test from a fresh checkout: installs what is missing, builds, tests. The last line is the summary of all
-# runs together; any failure makes the exit code 1.
+# Installs what is missing, builds, and tests. The last line sums up all runs; any failure makes the exit code 1.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
 usage() {
     cat <<'EOT'
-usage: scripts/test.sh [--preset NAME]... [--quick | --secure | --full | --soak]
+usage: scripts/test.sh [--preset NAME]... [--quick | --all | --secure | --full | --soak]
        scripts/test.sh [--secure] TEST...
+
+Without arguments: build once, and run the quick unit tests, the simulator, and each feature on real processes. This
+takes a few minutes, and needs only the packages of the build.
 
 With TEST: run the tests whose names contain TEST in the dev build, and show their output. A long test or a soak runs
 only if TEST is its whole name. To list all tests, run: ctest --preset dev -C all -N
 
-Without arguments: run the suite in the dev build, then its relevant tests with the address, undefined-behaviour and
-thread sanitizers. The release preset is built, too, because its optimisation reveals more warnings. Later builds and
-the tests that only compute run in the background, at a low priority; their results come last.
-
-  --preset NAME  only this preset (see CMakePresets.json); may be repeated
-  --quick        only the tests without real clusters (default preset: dev)
-  --secure       only the tests of real clusters, with keys and sealed connections (default preset: dev)
-  --full         the suite, then the long tests, which take hours. Some need root, Debian's archive or micromamba.
+  --quick        leave out the tests with real clusters
+  --all          the rest of the suite: more tests of each feature, sanitizers, linters, and outside programs such as
+                 S3 clients and a browser. It first shows the packages that it installs, and their size
+  --secure       the tests with real clusters, with keys and sealed connections
+  --full         the whole suite, then the long tests, which take hours. Some need root, Debian's archive or micromamba.
                  After a failure or an interruption, the next run on the same commit skips the tests that have passed.
                  The logs are in build/full/
-  --soak         only the soaks, each for AREG_TEST_SECONDS (default: 3600): the simulator with new seeds, real
-                 clusters with network faults, random handshakes, the alerts in a real Prometheus, and, for twice that
-                 time, every feature at once under faults and changes
+  --soak         the soaks, each for AREG_TEST_SECONDS (default: 3600): the simulator with new seeds, real clusters
+                 with network faults, random handshakes, the alerts in a real Prometheus, and, for twice that time,
+                 every feature at once under faults and changes
+  --preset NAME  use this build of CMakePresets.json; may be repeated (default: dev; --all and --full add asan and tsan)
 EOT
 }
 
-arguments=("$@")
 presets=()
 names=()
-mode=suite
-is_background=
+mode=default
 while (($#)); do
     case $1 in
     --preset)
@@ -40,11 +38,10 @@ while (($#)); do
         presets+=("$2")
         shift
         ;;
-    --quick | --secure | --full | --soak)
-        [[ $mode == suite || $mode == "${1#--}" ]] || { usage >&2 && exit 2; }
+    --quick | --all | --secure | --full | --soak)
+        [[ $mode == default || $mode == "${1#--}" ]] || { usage >&2 && exit 2; }
         mode=${1#--}
         ;;
-    --background) is_background=1 ;; # how this script starts its other half
     --help | -h)
         usage
         exit 0
@@ -62,17 +59,15 @@ done
 [[ $mode != secure ]] || export AREG_TEST_SECURE=1
 [[ $mode != soak ]] || export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
 
-builds=()
 if ((${#presets[@]} == 0)); then
     presets=(dev)
-    [[ $mode != suite && $mode != full ]] || { presets+=(asan tsan) && builds=(release); }
+    [[ $mode != all && $mode != full ]] || presets+=(asan tsan)
 fi
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 logs=build
 [[ $mode != full ]] || logs=build/full
-# The labels are those of tests/tiers.cmake. CTest selects the tests that match every -L.
-tiers='^(quick|suite)$'
-[[ $mode != quick ]] || tiers='^quick$'
+# Most tests with clusters wait more than they compute; see tests/tiers.cmake. More than this would crowd one disk.
+slot_count=$(($(nproc) < 4 ? 3 * $(nproc) : 12))
 
 # list_tests PRESET CTEST_OPTION...
 list_tests() {
@@ -84,89 +79,56 @@ any_of() {
     echo "^($(paste -s -d '|'))\$"
 }
 
-# other_builds PRESET CTEST_OPTION...: the presets whose programs these tests use.
-other_builds() {
+# build_others PRESET CTEST_OPTION...: builds the presets whose programs these tests use.
+build_others() {
     local other
     for other in asan release; do
-        [[ -z $(list_tests "$@" -L "^needs_$other\$") ]] || echo "$other"
+        [[ -z $(list_tests "$@" -L "^needs_$other\$") ]] || scripts/build.sh "$other" || return 1
     done
+}
+
+# Tests send signals that a script's background job, or nohup, would ignore.
+run_ctest() {
+    env --default-signal ctest -j "$slot_count" --no-label-summary "$@"
 }
 
 if ((${#names[@]})); then
-    scripts/setup.sh --checks && scripts/build.sh dev || exit 1
+    scripts/setup.sh && scripts/build.sh dev || exit 1
     selection=(-C all -R "$(IFS='|' && echo "${names[*]}")")
     unnamed=$(list_tests dev "${selection[@]}" -L '^(long|soak)$' | grep -vxFf <(printf '%s\n' "${names[@]}"))
     [[ -z $unnamed ]] || selection+=(-E "$(any_of <<<"$unnamed")")
-    if [[ -n $(list_tests dev "${selection[@]}" -LE '^quick$') ]]; then
-        scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
-    fi
-    if [[ -n $(list_tests dev "${selection[@]}" -L '^(long|soak)$') ]]; then
-        scripts/setup.sh --full || echo "test: long tests that need missing packages will fail"
-    fi
-    for preset in $(other_builds dev "${selection[@]}"); do
-        scripts/build.sh "$preset" || exit 1
-    done
-    exec ctest --preset dev --no-tests=error --verbose "${selection[@]}"
-fi
-
-# run_tests PRESET LOG CTEST_OPTION...: skips the tests that have passed according to the log, and continues the log.
-earlier='passed earlier: '
-run_tests() {
-    local preset=$1 log=$logs/$1/$2 options=("${@:3}")
-    mkdir -p "$logs/$preset"
-    touch "$log"
-    sed -i -nE -e "s|^ *[0-9]+/[0-9]+ Test +#[0-9]+: ([^ ]+) [. ]*Passed +([0-9.]+) sec\$|$earlier\\1 (\\2 s)|" \
-        -e "/^$earlier/p" "$log"
-    [[ ! -s $log ]] || options+=(--no-tests=ignore -E "$(sed -E "s/^$earlier([^ ]+) .*/\\1/" "$log" | any_of)")
-    cat "$log"
-    ctest --preset "$preset" --no-label-summary "${options[@]}" 2>&1 | tee -a "$log"
-}
-
-# Only the half that comes first builds a preset: a second build could relink programs while tests run them.
-build() (
-    flock 8
-    [[ ! -e build/$1.built ]] || exit 0
-    [[ -e build/$1/build.ninja ]] || is_new=1
-    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"} 8>&- || exit 1
-    [[ -z ${is_new:-} ]] || cp "build/$1/build.log" "build/$1.whole"
-    touch "build/$1.built"
-) 8>"build/$1.lock"
-
-# set_nice PID NICE: for the background half. Linux may share the CPU between sessions first, and each host has its own;
-# a process's nice counts only within a session. Only root can lower it again.
-set_nice() {
-    echo "$2" >"/proc/$1/autogroup"
-    renice "$2" -g "$1"
-} &>/dev/null
-
-if [[ $is_background ]]; then
-    for preset in "${builds[@]}"; do
-        build "$preset" # Tests in the foreground may wait for this.
-    done
-    set_nice $$ 15
-    built=()
-    for preset in "${presets[@]}"; do
-        build "$preset" && built+=("$preset")
-    done
-    exit_code=0
-    for preset in "${built[@]}"; do
-        run_tests "$preset" test-background.log -j 2 --no-tests=ignore -L "$tiers" -L '^background$' >/dev/null ||
-            exit_code=1
-    done
-    [[ $exit_code == 0 && ${#built[@]} == "${#presets[@]}" ]]
+    groups=()
+    others=$(list_tests dev "${selection[@]}" -LE '^(quick|smoke)$')
+    ! grep -qE '^(tidy|install)[.]' <<<"$others" || groups+=(--checks)
+    ! grep -qE '^(cluster|model)[.]' <<<"$others" || groups+=(--tests)
+    [[ $(list_tests dev "${selection[@]}" -L '^(long|soak)$') != *cluster.* ]] || groups+=(--full)
+    scripts/setup.sh "${groups[@]}" || echo "test: tests that need missing packages will fail"
+    build_others dev "${selection[@]}" || exit 1
+    run_ctest --preset dev --verbose "${selection[@]}"
     exit
 fi
 
-scripts/setup.sh --checks || exit 1
-[[ $mode == quick ]] || scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
-
-# A passed test is one short line; the header and the summary of each run are left out for the one at the end.
+# CTest's line for a finished test, with its name, its result and its seconds; and ours for one of an earlier run.
+finished='^ *[0-9]+/[0-9]+ Test +#[0-9]+: ([^ ]+) [.* ]*(.*[^ ]) +([0-9.]+) sec$'
+earlier='passed earlier: '
+# The header and the summary of each run are left out for the one at the end.
 summary='^[0-9]+% tests passed, '
 noise="$summary|^Total Test time|^Test project|^ +Start +[0-9]+:|^Internal ctest|^Errors while running CTest|^\$"
 noise+='|^No tests were found'
 test_count=0
 failed_count=0
-failed_presets=()
+failed_runs=()
+
+# run_logged LOG CTEST_OPTION...: skips the tests that have passed according to the log, and continues the log.
+run_logged() {
+    local log=$1 options=("${@:2}")
+    mkdir -p "${log%/*}"
+    touch "$log"
+    sed -i -nE -e "/ Passed /s|$finished|$earlier\\1 (\\3 s)|" -e "/^$earlier/p" "$log"
+    [[ ! -s $log ]] || options+=(--no-tests=ignore -E "$(sed -E "s/^$earlier([^ ]+) .*/\\1/" "$log" | any_of)")
+    cat "$log"
+    run_ctest "${options[@]}" 2>&1 | tee -a "$log"
+}
 
 count_tests() {
     test_count=$((test_count + $(grep -ac "^$earlier" "$1")))
@@ -176,62 +138,27 @@ count_tests() {
     fi
 }
 
-# show_tests TITLE PRESET LOG CTEST_OPTION...: runs and counts them.
-show_tests() {
-    echo "test: $1"
-    run_tests "${@:2}" | grep --line-buffered -avE "$noise"
-    [[ ${PIPESTATUS[0]} == 0 ]] || failed_presets+=("$1")
-    count_tests "$logs/$2/$3"
-}
-
-run_suite() {
-    local preset log
-    for preset in "${presets[@]}"; do
-        # If the background is at this build, this waits for it. So other programs must not starve it meanwhile.
-        [[ -z $background_pid ]] || set_nice "$background_pid" 0
-        build "$preset" || { failed_presets+=("$preset (build)") && continue; }
-        if [[ $background_pid ]]; then
-            set_nice "$background_pid" 15
-        else
-            setsid scripts/test.sh --background "${arguments[@]}" >build/background.log 2>&1 &
-            background_pid=$!
-        fi
-        show_tests "$preset" "$preset" test.log -L "$tiers" -L '^foreground$'
-    done
-    if [[ $background_pid ]]; then
-        set_nice "$background_pid" 0
-        wait "$background_pid" || failed_presets+=(background)
-        background_pid=
-        for preset in "${presets[@]}"; do
-            log=$logs/$preset/test-background.log
-            grep -asqvE "$noise" "$log" || continue
-            echo "test: $preset, in the background"
-            grep -avE "$noise" "$log"
-            count_tests "$log"
-        done
-    fi
-    # Warnings do not stop a user's build, so look for them in the log of a whole one. ccache repeats them.
-    for preset in "${builds[@]}"; do
-        [[ -e build/$preset.whole ]] || {
-            scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
-                cp "build/$preset/build.log" "build/$preset.whole"
-        }
-        [[ -e build/$preset.whole ]] && ! grep -A 5 'warning: ' "build/$preset.whole" ||
-            failed_presets+=("$preset (build)")
-    done
-}
-
-# run_labeled LABEL: two tests at a time, with nothing in the background.
+# run_labeled PRESET LABEL...: builds, and runs the tests that have any of these labels of tests/tiers.cmake.
 run_labeled() {
-    local preset other selection=(-C all -L "^$1\$")
+    local preset=$1 log=$logs/$1/test-$2.log title="$1 (${*:2})"
+    local selection=(-C all -L "$(printf '%s\n' "${@:2}" | any_of)")
+    if ! scripts/build.sh "$preset" ${targets[$preset]-} || ! build_others "$preset" "${selection[@]}"; then
+        failed_runs+=("the build for $title")
+        return
+    fi
+    [[ $(list_tests "$preset" "${selection[@]}") ]] || return
+    echo "test: $title, after $SECONDS s"
+    run_logged "$log" --preset "$preset" "${selection[@]}" | grep --line-buffered -avE "$noise"
+    [[ ${PIPESTATUS[0]} == 0 ]] || failed_runs+=("$title")
+    count_tests "$log"
+}
+
+show_slowest() {
+    local preset
+    echo "test: the ten slowest tests"
     for preset in "${presets[@]}"; do
-        build "$preset" || { failed_presets+=("$preset (build)") && continue; }
-        [[ $(list_tests "$preset" "${selection[@]}") ]] || continue
-        for other in $(other_builds "$preset" "${selection[@]}"); do
-            build "$other" || { failed_presets+=("$other (build)") && continue 2; }
-        done
-        show_tests "$preset, $1" "$preset" "test-$1.log" -j 2 "${selection[@]}"
-    done
+        cat "$logs/$preset"/test-*.log 2>/dev/null | sed -nE "s|$finished|\\3 \\1 $preset|p"
+    done | LC_ALL=C sort -rn | LC_ALL=C awk 'NR <= 10 { printf "%8.1f s  %s (%s)\n", $1, $2, $3 }'
 }
 
 # Prints nothing outside of a repository, or if files have changed.
@@ -255,31 +182,33 @@ prepare_logs() {
     [[ $mode != full ]] || echo "$commit" >"$logs/unfinished"
 }
 
-background_pid=
-trap '[[ -z $background_pid ]] || kill -- "-$background_pid"' EXIT
-prepare_logs
-rm -f build/*.built build/*.whole
 case $mode in
-quick | suite) run_suite ;;
-secure) run_labeled secure ;;
-soak)
-    scripts/setup.sh --full || echo "test: soaks that need missing packages will fail"
-    run_labeled soak
-    ;;
-full)
-    run_suite
-    scripts/setup.sh --full || echo "test: long tests that need missing packages will fail"
-    run_labeled long
-    ((${#failed_presets[@]})) || rm "$logs/unfinished"
-    ;;
-esac
+default | quick) scripts/setup.sh ;;
+all | secure) scripts/setup.sh --checks --tests ;;
+full | soak) scripts/setup.sh --checks --tests --full ;;
+esac || exit 1
 
-if ((${#failed_presets[@]})); then
-    echo "test: failed: ${failed_presets[*]}" >&2
+prepare_logs
+for preset in "${presets[@]}"; do
+    case $mode,$preset in
+    default,*) run_labeled "$preset" quick smoke ;;
+    all,dev) run_labeled dev suite ;;
+    all,* | full,*) run_labeled "$preset" quick smoke suite ;;
+    *) run_labeled "$preset" "$mode" ;;
+    esac
+done
+if [[ $mode == full ]]; then
+    for preset in "${presets[@]}"; do
+        run_labeled "$preset" long
+    done
+    ((${#failed_runs[@]})) || rm "$logs/unfinished"
 fi
+
+((test_count == 0)) || show_slowest
+((${#failed_runs[@]} == 0)) || printf 'test: failed: %s\n' "${failed_runs[@]}" >&2
 # A preset that could not be built or run counts as one failure, so that this line never says 100% by mistake.
-if ((failed_count == 0 && ${#failed_presets[@]})); then
-    failed_count=${#failed_presets[@]}
+if ((failed_count == 0 && ${#failed_runs[@]})); then
+    failed_count=${#failed_runs[@]}
     test_count=$((test_count + failed_count))
 fi
 passed_percent=$((test_count ? (test_count - failed_count) * 100 / test_count : 0))

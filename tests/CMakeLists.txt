@@ -19,8 +19,13 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(tiers.cmake)
 
-# Unit tests are quick. These lists give them their options (see tiers.cmake); a folder stands for all its tests.
-set(unit_tests_BACKGROUND
+# Unit tests are quick, except these. Further lists give them their options (see tiers.cmake); a folder stands for all
+# its tests.
+set(unit_tests_of_the_suite
+    reconfig.plan.advice sim.backups sim.costs sim.disasters sim.expiry sim.latency sim.latency_reconfig sim.nemesis
+    sim.plant sim.plant_reconfig sim.reconfigurer sim.run sim.transactions sim.turns)
+list(TRANSFORM unit_tests_of_the_suite PREPEND unit.)
+set(unit_tests_BUSY
     codec net.link net.wire client.dap client.engine client.log client.map client.txn server.dap server.tasks
     server.store.store_faults server.store.store_power reconfig sim lab.experiment lab.scale)
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
@@ -32,11 +37,11 @@ set(unit_tests_LONG_WITH_SANITIZER
     client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale client.placement.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
     sim.backups sim.ceilings sim.instants sim.maps sim.rebuild sim.run sim.sessions sim.study
-    sim.transactions sim.turns)
+    sim.tolerance sim.transactions sim.turns)
 
 function(unit_test_options test result)
     set(options)
-    foreach(option BACKGROUND NO_SANITIZER LONG_WITH_SANITIZER)
+    foreach(option BUSY NO_SANITIZER LONG_WITH_SANITIZER)
         foreach(name ${unit_tests_${option}})
             string(FIND ${test}. unit.${name}. position)
             if(position EQUAL 0)
@@ -64,7 +69,11 @@ function(areg_unit_tests)
         add_executable(${target} ${PROJECT_SOURCE_DIR}/tests/unit/${file})
         target_link_libraries(${target} PRIVATE ${ARG_LIBRARIES} PkgConfig::CMOCKA)
         unit_test_options(${test} options)
-        areg_test(${test} quick ${options} COMMAND ${target})
+        set(tier quick)
+        if(test IN_LIST unit_tests_of_the_suite)
+            set(tier suite)
+        endif()
+        areg_test(${test} ${tier} ${options} COMMAND ${target})
         if(AREG_SANITIZE AND "NO_SANITIZER" IN_LIST options)
             set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
         endif()

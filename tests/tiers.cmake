@@ -1,26 +1,30 @@
 # Every test has a tier. scripts/test.sh names no test: it selects them by their labels.
 #
-#   quick  needs no real cluster                                       scripts/test.sh --quick
-#   suite  with quick, what every change must pass                     scripts/test.sh
+#   quick  needs no real cluster, and at most a few seconds            scripts/test.sh
+#   smoke  each feature once, on real processes                        scripts/test.sh
+#   suite  the rest of what every change must pass                     scripts/test.sh --all
 #   long   larger sizes, more rounds, and repetitions of other tests   scripts/test.sh --full
 #   soak   random faults for AREG_TEST_SECONDS                         scripts/test.sh --soak
 #
-# CTest sees the last two only with `-C all`, so that a plain `ctest` does not take hours.
+# The first two may use only the packages of the build. CTest sees the last two only with `-C all`, so that a plain
+# `ctest` does not take hours.
+#
+# A test with real processes waits for most of its time. So each core has three slots, and a test takes one of them.
 
 # areg_test(NAME TIER [OPTION...] COMMAND ...)
 #   ALONE                it keeps all cores busy, so no other test runs beside it
-#   BACKGROUND           it has no deadlines, so it can use the CPU time that the others leave while they wait
+#   BUSY                 it keeps a core busy, so it takes three slots; so does every long test
 #   NO_SANITIZER         the presets with sanitizers leave it out
 #   LONG_WITH_SANITIZER  in those presets, its tier is long
 #   THREADS              the thread sanitizer's preset runs it, even with NO_SANITIZER
 #   BUILD preset         it uses the programs in build/PRESET, which scripts/test.sh then builds
-#   TIMEOUT seconds      default: 300; an hour in the background, three for a long test, and none for a soak
+#   TIMEOUT seconds      default: 900; three hours for a long test, and none for a soak
 #   ENVIRONMENT ...
 # A test that exits with 77 is skipped.
 function(areg_test name tier)
-    cmake_parse_arguments(PARSE_ARGV 2 arg "ALONE;BACKGROUND;NO_SANITIZER;LONG_WITH_SANITIZER;THREADS" "BUILD;TIMEOUT"
+    cmake_parse_arguments(PARSE_ARGV 2 arg "ALONE;BUSY;NO_SANITIZER;LONG_WITH_SANITIZER;THREADS" "BUILD;TIMEOUT"
                           "ENVIRONMENT;COMMAND")
-    if(NOT tier MATCHES "^(quick|suite|long|soak)$" OR arg_UNPARSED_ARGUMENTS)
+    if(NOT tier MATCHES "^(quick|smoke|suite|long|soak)$" OR arg_UNPARSED_ARGUMENTS)
         message(FATAL_ERROR "the test ${name} has an unknown tier or option: ${tier} ${arg_UNPARSED_ARGUMENTS}")
     endif()
     if(arg_TIMEOUT)
@@ -29,10 +33,8 @@ function(areg_test name tier)
         set(timeout 0)
     elseif(tier STREQUAL "long")
         set(timeout 10800)
-    elseif(arg_BACKGROUND)
-        set(timeout 3600) # On a busy machine, it gets almost no CPU time until the other tests have ended.
     else()
-        set(timeout 300)
+        set(timeout 900)
     endif()
     if(CMAKE_CROSSCOMPILING)
         math(EXPR timeout "10 * ${timeout}") # It runs under qemu.
@@ -43,13 +45,17 @@ function(areg_test name tier)
         set(tier long)
     endif()
 
+    if(arg_BUSY OR tier MATCHES "long|soak" OR CMAKE_CROSSCOMPILING)
+        set(slot_count 3)
+    elseif(AREG_SANITIZE)
+        set(slot_count 2)
+    else()
+        set(slot_count 1)
+    endif()
+
     set(labels ${tier})
     if(tier MATCHES "long|soak")
         set(configurations CONFIGURATIONS all)
-    elseif(arg_BACKGROUND)
-        list(APPEND labels background)
-    else()
-        list(APPEND labels foreground)
     endif()
     if(arg_NO_SANITIZER)
         list(APPEND labels no_sanitizer)
@@ -62,5 +68,5 @@ function(areg_test name tier)
     endif()
     add_test(NAME ${name} ${configurations} COMMAND ${arg_COMMAND})
     set_tests_properties(${name} PROPERTIES LABELS "${labels}" RUN_SERIAL ${arg_ALONE} TIMEOUT ${timeout}
-                         ENVIRONMENT "${arg_ENVIRONMENT}" SKIP_RETURN_CODE 77)
+                         PROCESSORS ${slot_count} ENVIRONMENT "${arg_ENVIRONMENT}" SKIP_RETURN_CODE 77)
 endfunction()

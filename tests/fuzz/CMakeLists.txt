@@ -19,7 +19,7 @@ foreach(decoder requests replies lines link status zmtp handshake config cluster
         backup_notes object s3_head s3_chunks s3_xml s3_form s3_settings)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
-    areg_test(fuzz.corpus.${decoder} quick BACKGROUND
+    areg_test(fuzz.corpus.${decoder} quick BUSY
               COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
     if(AREG_FUZZ)
         add_executable(fuzz_${decoder} ${decoder}.c)

@@ -4,7 +4,7 @@ foreach(plant put-below-claim cas-open-parent ceiling-after-reply start-forgets-
               evicts-promise claim-passes-a-commit open-twice forgets-promise no-handoffs handoff-not-stored
               handoffs-on-f handoff-dropped-early handoff-not-seen confirmed-not-seen trimmed-has-no-handoffs
               handoff-after-promise hand-back-incomplete trimmed-passes-promise larger-tag-confirms)
-    areg_test(model.${plant} quick BACKGROUND NO_SANITIZER COMMAND ${check} ${plant})
+    areg_test(model.${plant} suite BUSY NO_SANITIZER COMMAND ${check} ${plant})
 endforeach()
-areg_test(model.handoff-quick quick BACKGROUND NO_SANITIZER COMMAND ${check} handoff-quick)
+areg_test(model.handoff-quick suite BUSY NO_SANITIZER COMMAND ${check} handoff-quick)
 areg_test(model.all-states long NO_SANITIZER COMMAND ${check})

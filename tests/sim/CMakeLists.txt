@@ -4,7 +4,7 @@ set(release_lab ${PROJECT_SOURCE_DIR}/build/release/bin/areg-lab)
 set(campaign ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh)
 if(AREG_SANITIZE)
     # Even a short run outlasts the time of its mode, so a second job would only double the work.
-    areg_test(sim.campaign quick TIMEOUT 600 COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10 --jobs 1 --ops 100)
+    areg_test(sim.campaign quick BUSY COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10 --jobs 1 --ops 100)
 else()
     areg_test(sim.campaign quick ALONE COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
 endif()
@@ -14,7 +14,7 @@ areg_test(sim.tolerance.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT A
           COMMAND ${campaign} ${release_lab} 3600)
 
 # Seeds that have found a bug before.
-areg_test(sim.regress quick ALONE BACKGROUND LONG_WITH_SANITIZER
+areg_test(sim.regress suite BUSY LONG_WITH_SANITIZER
           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regress.sh $<TARGET_FILE:areg-lab>
                   ${CMAKE_CURRENT_SOURCE_DIR}/regress.seeds)
 

@@ -1,5 +1,5 @@
 """
-Applications that use only the public library (tests/programs/). Each is built against an installed release build, and
+Applications that use only the public library (tests/programs/). Each is built against an installed library, and
 runs on its own cluster; one also runs under valgrind and with the thread sanitizer, and more do with AREG_TEST_SLOW=1.
 """
 
@@ -25,8 +25,7 @@ GREETING = b"\xff\0\0\0\0\0\0\0\1\x7f\3\1NULL".ljust(64, b"\0") + bytes([4, len(
 
 def setUpModule():
     unittest.addModuleCleanup(shutil.rmtree, PREFIX, ignore_errors=True)
-    harness.must(harness.run([SOURCE_DIR / "scripts" / "build.sh", "release"], seconds_max=400))
-    harness.must(harness.run(["cmake", "--install", SOURCE_DIR / "build" / "release", "--prefix", PREFIX]))
+    harness.must(harness.run(["cmake", "--install", harness.BIN_DIR.parent, "--prefix", PREFIX]))
 
 
 class Programs(unittest.TestCase):

@@ -25,7 +25,7 @@ sys.path.append(str(SOURCE_DIR / "python"))
 from areg_lab import quantity, run as runs  # noqa: E402
 
 NAMESPACE = "{http://www.w3.org/2000/svg}"
-SECONDS_MAX = 3000  # In the background of a busy machine, a command gets little CPU time.
+SECONDS_MAX = 600
 
 
 def lab(*arguments):
