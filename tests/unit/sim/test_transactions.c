@@ -66,10 +66,10 @@ static void pass_ms(struct stage *stage, uint64_t ms)
     sim_pass(stage->sim, ms * MS);
 }
 
-enum fate { ARRIVE, VANISH };
+enum delivery { ARRIVE, VANISH };
 
 /* End a hold, or all if `ended` is NULL. Then let everything run until it has to wait. */
-static void release(struct stage *stage, struct hold *ended, enum fate fate)
+static void release(struct stage *stage, struct hold *ended, enum delivery delivery)
 {
     struct sim *sim = stage->sim;
     size_t kept_count = 0;
@@ -80,7 +80,7 @@ static void release(struct stage *stage, struct hold *ended, enum fate fate)
     for (size_t i = 0; i < sim->held_count; i++) {
         if (is_held(sim->held[i], stage))
             sim->held[kept_count++] = sim->held[i];
-        else if (fate == ARRIVE)
+        else if (delivery == ARRIVE)
             sim_push(sim, sim->now_ns + i, (struct event){.kind = EVENT_PACKET, .packet = sim->held[i]});
         else
             transit_free(sim->held[i]);
