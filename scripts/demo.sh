@@ -151,6 +151,7 @@ if [[ -z $bin ]]; then
     bin=build/release/bin
 fi
 
+unset "${!AREG_@}" # They belong to another cluster.
 trap leave EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP

@@ -12,6 +12,7 @@
 #
 #   --list      only print the packages of the libraries that areg needs on every processor
 set -euo pipefail
+cd "$(dirname "$0")/.."
 
 libraries=(
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
@@ -61,14 +62,16 @@ for package in "${packages[@]}"; do
     is_installed "$package" || missing+=("$package")
 done
 # The Node.js example calls C through koffi.
+lacks_koffi=
+if [[ " $* " == *" --tests "* && ! -d build/npm/node_modules/koffi ]]; then
+    lacks_koffi=1
+    echo "setup: installing koffi from npm into build/npm, about 5 MB"
+fi
 install_koffi() {
-    local folder=build/npm
-    [[ " $* " == *" --tests "* && ! -d $folder/node_modules/koffi ]] || return 0
-    echo "setup: installing koffi from npm into $folder"
-    npm install --silent --no-audit --no-fund --prefix "$folder" koffi
+    [[ -z $lacks_koffi ]] || npm install --silent --no-audit --no-fund --prefix build/npm koffi
 }
 if ((${#missing[@]} == 0)); then
-    install_koffi "$@"
+    install_koffi
     exit
 fi
 
@@ -112,4 +115,4 @@ for package in "${missing[@]}"; do
     { "${as_root[@]}" invoke-rc.d "$service" stop && "${as_root[@]}" update-rc.d "$service" disable; } >"$log" 2>&1 ||
         echo "setup: the service $service may be running; to end it: systemctl disable --now $service" >&2
 done
-install_koffi "$@"
+install_koffi

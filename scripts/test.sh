@@ -11,8 +11,9 @@ usage: scripts/test.sh [--preset NAME]... [--quick | --all | --secure | --full |
 Without arguments: build once, and run the quick unit tests, the simulator, and each feature on real processes. This
 takes a few minutes, and needs only the packages of the build.
 
-With TEST: run the tests whose names contain TEST in the dev build, and show their output. A long test or a soak runs
-only if TEST is its whole name. To list all tests, run: ctest --preset dev -C all -N
+With TEST: run the tests whose names contain TEST in the dev build, and show their output. A test of --all or --full
+brings the packages of that flag. A long test or a soak runs only if TEST is its whole name. To list all tests, run:
+ctest --preset dev -C all -N
 
   --quick        leave out the tests with real clusters
   --all          the rest of the suite: more tests of each feature, sanitizers, linters, and outside programs such as
@@ -25,6 +26,8 @@ only if TEST is its whole name. To list all tests, run: ctest --preset dev -C al
                  with network faults, random handshakes, the alerts in a real Prometheus, and, for twice that time,
                  every feature at once under faults and changes
   --preset NAME  use this build of CMakePresets.json; may be repeated (default: dev; --all and --full add asan and tsan)
+
+AREG_JOBS is the number of cores to use (default: all).
 EOT
 }
 
@@ -67,7 +70,8 @@ declare -A targets=([tsan]=threads_tests) # build only the tests that run with t
 logs=build
 [[ $mode != full ]] || logs=build/full
 # Most tests with clusters wait more than they compute; see tests/tiers.cmake. More than this would crowd one disk.
-slot_count=$(($(nproc) < 4 ? 3 * $(nproc) : 12))
+core_count=${AREG_JOBS:-$(nproc)}
+slot_count=$((core_count < 4 ? 3 * core_count : 12))
 
 # list_tests PRESET CTEST_OPTION...
 list_tests() {

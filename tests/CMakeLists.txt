@@ -22,8 +22,8 @@ include(tiers.cmake)
 # Unit tests are quick, except these. Further lists give them their options (see tiers.cmake); a folder stands for all
 # its tests.
 set(unit_tests_of_the_suite
-    reconfig.plan.advice sim.backups sim.costs sim.disasters sim.expiry sim.latency sim.latency_reconfig sim.nemesis
-    sim.plant sim.plant_reconfig sim.reconfigurer sim.run sim.transactions sim.turns)
+    reconfig.plan.advice sim.backups sim.costs sim.disasters sim.expiry sim.instants sim.latency sim.latency_reconfig
+    sim.nemesis sim.plant sim.plant_reconfig sim.reconfigurer sim.run sim.transactions sim.turns)
 list(TRANSFORM unit_tests_of_the_suite PREPEND unit.)
 set(unit_tests_BUSY
     codec net.link net.wire client.dap client.engine client.log client.map client.txn server.dap server.tasks

@@ -206,7 +206,7 @@ cluster_test(recover suite NO_SANITIZER)
 cluster_more(recover long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(rescue smoke NO_SANITIZER)
 cluster_more(rescue long ENVIRONMENT AREG_TEST_SLOW=1)
-cluster_test(scrub_commands suite)
+cluster_test(scrub_commands smoke)
 
 # releases/
 if(CMAKE_CROSSCOMPILING)
