@@ -170,18 +170,6 @@ static enum areg_error open_keyring(struct keyring **keyring, const struct where
     return error;
 }
 
-/* An empty variable is usually a failed substitution, and nobody would notice that the values are in the clear. */
-static enum areg_error open_encryption(struct encryption **encryption, const struct where *where, const char *given,
-                                       char why[WHY_BYTES])
-{
-    const char *path = choose_path(given, where->values_path, "AREG_SECURITY_VALUES");
-    if (!path && !given && getenv("AREG_SECURITY_VALUES"))
-        return why_fail(why, AREG_EINVAL,
-                        "AREG_SECURITY_VALUES is empty: set it to the file of value keys, or unset it to store values "
-                        "without encryption");
-    return path ? encryption_open(encryption, path, why) : AREG_OK;
-}
-
 /* Like the key files, the setting comes from the environment only if `where` lacks it. */
 static enum areg_error add_moved_of_environment(struct where *where, char why[WHY_BYTES])
 {
@@ -224,8 +212,9 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     if (!error)
         error =
             open_keyring(&keyring, parsed, choose_path(keys->secret, parsed->secret_path, "AREG_SECURITY_SECRET"), why);
-    if (!error)
-        error = open_encryption(&encryption, parsed, keys->values, why);
+    const char *values_path = error ? NULL : choose_path(keys->values, parsed->values_path, "AREG_SECURITY_VALUES");
+    if (values_path)
+        error = encryption_open(&encryption, values_path, why);
     if (!error)
         error = handle_create(client, parsed, NULL, options, keyring);
     if (error)

@@ -118,6 +118,9 @@ static bool find_warning(const char *entry, char warning[WHY_TEXT_BYTES])
     else if (text_find(name, OF_ENTRY_POINT) >= 0)
         snprintf(warning, WHY_TEXT_BYTES, "the variable %s is ignored, because %s", name,
                  is_empty ? "it is empty" : "only areg-entrypoint reads it; put that before the command");
+    else if (is_empty && strcmp(name, "AREG_SECURITY_VALUES") == 0)
+        snprintf(warning, WHY_TEXT_BYTES,
+                 "the variable %s is empty, so it encrypts no values; name a file, or unset it", name);
     else if (text_find(name, OF_ONE_PROCESS) < 0 && text_find(name, SHAREABLE) < 0)
         snprintf(warning, WHY_TEXT_BYTES, "the unknown variable %s is ignored%s", name, hint_for(name).text);
     else

@@ -41,11 +41,8 @@ class Variables(unittest.TestCase):
         said = self.call("areg", "ls", **{f"AREG_{name}": "x" for name in meant}).stderr.decode()
         self.assertEqual(dict(re.findall(r'AREG_(\w*) is ignored(?:.*"AREG_(\w+))?', said)), meant)
 
-    def test_an_empty_variable_for_value_keys_starts_no_client(self):
-        for words in ("areg", "put", "key", "value"), ("areg-s3", "serve", "--users", "setup/gateway/s3-users.conf"):
-            result = self.call(*words, AREG_SEEDS=self.address, AREG_S3_LISTEN="127.0.0.1:0", AREG_SECURITY_VALUES="")
-            self.assertEqual(result.returncode, 2, result)
-            self.assertIn(b"AREG_SECURITY_VALUES is empty", result.stderr)
+    def test_an_empty_variable_for_value_keys_gets_a_warning(self):
+        self.assertIn(b"encrypts no values", self.call("areg", "ls", AREG_SECURITY_VALUES="").stderr)
 
     def test_no_variable_of_a_program_or_of_kubernetes_is_unknown(self):
         names = re.findall(r"\tAREG_(\w+)", must(self.call("aregd", "--describe")).stdout.decode())
