@@ -288,7 +288,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->chosen = -1;
     ask->is_complete = false;
     ask->writes_back = ask->is_left_incomplete = false;
-    ask->is_claim = ask->is_denied = false;
+    ask->is_claim = ask->avoids_full = ask->is_denied = false;
     ask->promised = ask->dead_min = TAG_ZERO;
     ask->value.lineage.bytes = 0;
     ask->value.entry = (struct entry){0};

@@ -245,6 +245,7 @@ struct ask {
 
     /* GET_DATA in a decided configuration. */
     bool is_claim;
+    bool avoids_full; /* a move's claim: see room_of_claim() */
     struct claim claim;
     struct tag granted;  /* the ballot that all replies must show. An open claim's first reply chooses it */
     bool is_denied;      /* some reply has not shown the claim as promised: the result is only that of a get-data */

@@ -4,6 +4,8 @@
 
 /* How often a get-tag that waits for room asks the full members again. */
 #define FULL_AGAIN_NS UINT64_C(250000000)
+/* A full member may refuse a move's claim so often, which takes about a second. */
+enum { REFUSAL_COUNT_MAX = 4 };
 
 uint32_t room_needed_bytes(const struct ask_options *options, size_t value_bytes)
 {
@@ -63,6 +65,24 @@ bool room_is_refused(struct ask *ask, uint64_t now_ns)
     return refused.bits && !waits_for_others(ask, refused, now_ns);
 }
 
+static bool needs_full_members(const struct ask *ask)
+{
+    struct voters useless = voters_minus(ask->absent, ask->replied);
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (ask->members[i].status == REPLY_FULL)
+            voters_add(&useless, i);
+    return !has_quorum_without(ask, useless);
+}
+
+uint32_t room_of_claim(const struct ask *ask, unsigned member_index)
+{
+    enum { UNCHECKED = 0, EMPTY_VALUE = 1 };
+    if (!ask->avoids_full)
+        return ask->claim.needed_bytes;
+    return ask->members[member_index].sent_count >= REFUSAL_COUNT_MAX || needs_full_members(ask) ? UNCHECKED
+                                                                                                 : EMPTY_VALUE;
+}
+
 bool room_may_exceed_quota(const struct ask *ask, unsigned member_index, enum message_kind kind)
 {
     if (ask->growth == GROWTH_NONE)
@@ -70,9 +90,5 @@ bool room_may_exceed_quota(const struct ask *ask, unsigned member_index, enum me
     if (kind != MESSAGE_PUT_DATA || ask->is_move || ask->members[member_index].status != REPLY_FULL)
         return false;
     /* A value that is stored somewhere blocks reads until a quorum has it. */
-    struct voters useless = voters_minus(ask->absent, ask->replied);
-    for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (ask->members[i].status == REPLY_FULL)
-            voters_add(&useless, i);
-    return (ask->replied.bits || !ask->is_new_value) && !has_quorum_without(ask, useless);
+    return (ask->replied.bits || !ask->is_new_value) && needs_full_members(ask);
 }

@@ -14,6 +14,11 @@ bool room_is_lacking(const struct ask *ask);
 bool room_is_awaited(struct ask *ask, uint64_t now_ns);
 /** Whether a worker's put or a claim must fail with AREG_EFULL. */
 bool room_is_refused(struct ask *ask, uint64_t now_ns);
+/**
+ * The value of `needed_bytes` in a claim to this member. A promise takes a record, and a full member may have missed
+ * any number of registers. So a move lets it refuse, unless the others are no quorum or are late.
+ */
+uint32_t room_of_claim(const struct ask *ask, unsigned member_index);
 /** The value of `may_exceed_quota` in a request to this member. */
 bool room_may_exceed_quota(const struct ask *ask, unsigned member_index, enum message_kind kind);
 

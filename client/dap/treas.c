@@ -21,6 +21,7 @@
 #include "client/dap/excuse.h"
 #include "client/dap/handoff.h"
 #include "client/dap/list.h"
+#include "client/dap/room.h"
 #include "codec/checksum.h"
 #include "core/ablation.h"
 #include "core/check.h"
@@ -95,6 +96,7 @@ static enum areg_error treas_request(struct ask *ask, unsigned member_index, str
         return list_request(ask, member_index, request);
     request->kind = MESSAGE_CLAIM;
     request->claim = ask->claim;
+    request->claim.needed_bytes = room_of_claim(ask, member_index);
     return AREG_OK;
 }
 

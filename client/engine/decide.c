@@ -210,7 +210,9 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     if (decision->will_write && operation->kind == CLIENT_PUT)
         wanted.needed_bytes = 1 + room_needed_bytes(&options, operation->write.value.bytes);
     const bool wants_value = decision->wants_value || decision->must_fetch;
-    begin_deciding(client, operation, ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns), now_ns);
+    const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns);
+    operation->ask.avoids_full = operation->kind == CLIENT_MOVE && !operation->has_order;
+    begin_deciding(client, operation, error, now_ns);
 }
 
 /* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
