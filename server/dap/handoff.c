@@ -112,8 +112,9 @@ static struct voters add_rows(const struct seat *seat, const struct request *put
         struct stored_entry row =
             row_for(tag, voters_only(position), fragments->handoffs[position], fragments->checksums[position]);
         const struct former_copy former =
-            cause == HANDOFF_OF_WRITE ? (struct former_copy){0}
-                                      : list_find_former(seat, put->key, row.payload, row.entry.fragment_checksum);
+            cause == HANDOFF_OF_WRITE
+                ? (struct former_copy){0}
+                : list_find_former(seat, put->key, row.payload, row.entry.fragment_checksum, true);
         row.shared_place = former.shared_place;
         added_bytes += row.shared_place ? 0 : row.fragment_bytes;
         if (former.is_there ? can_keep(seat, &row) : has_room(seat, cause, added_bytes))

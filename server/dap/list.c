@@ -252,15 +252,16 @@ uint64_t list_share_of(struct stored_register *held, const struct stored_entry *
 }
 
 /* The stored fragment is read and compared: sharing a damaged one would count as a put of an intact one. */
-struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment, uint32_t checksum)
+struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment, uint32_t checksum,
+                                    bool is_handoff)
 {
     uint32_t slot;
     struct stored_register former;
     if (seat->config->index == 0 || store_config_find(seat->txn, seat->config->parent, &slot) != AREG_OK ||
         store_register_get(seat->txn, slot, key, &former) != AREG_OK)
         return (struct former_copy){0};
-    for (uint32_t i = 0; i < store_fragment_count(&former); i++) {
-        const struct stored_entry *stored = store_fragment_at(&former, i);
+    for (uint32_t i = 0; i < (is_handoff ? former.handoff_count : former.entry_count); i++) {
+        const struct stored_entry *stored = is_handoff ? &former.handoffs[i] : &former.entries[i];
         struct slice held;
         if (stored->entry.fragment_checksum != checksum || stored->fragment_bytes != fragment.bytes ||
             store_fragment_get(seat->txn, stored, &held) != AREG_OK)
@@ -278,7 +279,7 @@ struct stored_entry list_entry_for(const struct seat *seat, struct slice key, co
 {
     uint64_t shared_place = seat->shared_place;
     if (shared_place == 0 && fragment.bytes > FRAGMENT_INLINE_BYTES_MAX)
-        shared_place = list_find_former(seat, key, fragment, entry->fragment_checksum).shared_place;
+        shared_place = list_find_former(seat, key, fragment, entry->fragment_checksum, false).shared_place;
     return (struct stored_entry){
         .entry = *entry,
         .fragment_bytes = (uint32_t)fragment.bytes,

@@ -30,9 +30,9 @@ struct former_copy {
     bool is_there;
     uint64_t shared_place; /* 0: they cannot be shared */
 };
-/** Look for an intact copy of a fragment among the register's own fragments and handoffs there. */
-struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment,
-                                    uint32_t checksum);
+/** Look for an intact copy of a fragment among the register's handoffs there, or among its own fragments. */
+struct former_copy list_find_former(const struct seat *seat, struct slice key, struct slice fragment, uint32_t checksum,
+                                    bool is_handoff);
 /** store_share_of() any fragment of the register. An entry's mark stands for its handoffs, too. */
 uint64_t list_share_of(struct stored_register *held, const struct stored_entry *fragment);
 /**

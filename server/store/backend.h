@@ -116,7 +116,7 @@ struct state {
     /* The record has these two only if the store has ever had a timer. */
     uint64_t timer_count; /* a part of `register_count` */
     uint64_t time_ms;
-    uint64_t handoff_bytes; /* a part of `fragment_bytes`; in the record only if it is not 0 */
+    uint64_t handoff_bytes; /* a shared handoff counts once; in the record only if it is not 0 */
 };
 
 /** The tombstones that a walk over the registers has found. */

@@ -14,6 +14,7 @@
 struct fragment_name {
     uint64_t place;
     uint32_t fragment_bytes;
+    bool is_handoff;
 };
 
 /** What the intact records of all slots refer to. */
@@ -43,7 +44,8 @@ static enum areg_error inventory_add(struct inventory *inventory, const struct s
         if (!array_grow((void **)&inventory->names, inventory->name_count, &inventory->name_room,
                         sizeof *inventory->names))
             return AREG_ENOMEM;
-        inventory->names[inventory->name_count++] = (struct fragment_name){entry->place, entry->fragment_bytes};
+        inventory->names[inventory->name_count++] =
+            (struct fragment_name){entry->place, entry->fragment_bytes, i >= found->entry_count};
     }
     return AREG_OK;
 }
@@ -126,8 +128,10 @@ static enum areg_error visit_fragments(struct store_txn *txn, struct inventory *
             return error == AREG_ENOTFOUND ? AREG_OK : error;
         uint32_t name_count = 0;
         for (; next < inventory->name_count && names[next].place <= number; next++) {
-            if (names[next].place == number && ++name_count > 1)
+            if (names[next].place == number && ++name_count > 1) {
                 inventory->shared_bytes += names[next].fragment_bytes;
+                inventory->handoff_bytes -= names[next].is_handoff ? names[next].fragment_bytes : 0;
+            }
         }
         inventory->found_count += name_count;
         error = each(txn, number, name_count);

@@ -334,7 +334,7 @@ static enum areg_error change_fragments(struct store_txn *txn, const struct regi
     for (uint32_t i = 0; i < store_fragment_count(after) && error == AREG_OK; i++) {
         const struct stored_entry *const entry = store_fragment_at(after, i);
         if (entry->shared_place != 0)
-            error = share_take(txn, entry);
+            error = share_take(txn, entry, i >= after->entry_count);
         else if (entry->place != PLACE_INLINE && entry->place >= txn->state.fragment_next)
             error = txn->store->backend->fragment_put(txn, entry->place, entry->payload);
     }
@@ -344,7 +344,7 @@ static enum areg_error change_fragments(struct store_txn *txn, const struct regi
                                                     ? entry_in(after, entry->entry.tag)
                                                     : store_handoff_find(after, entry->entry.tag, entry->handoffs);
         if (!kept || kept->place != entry->place || kept->shared_place != 0)
-            error = share_drop(txn, entry);
+            error = share_drop(txn, entry, i >= before->entry_count);
     }
     return error;
 }
@@ -428,7 +428,7 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
         return found == AREG_ENOTFOUND ? AREG_OK : found;
 
     for (uint32_t i = 0; i < store_fragment_count(&before) && txn->failed == AREG_OK; i++)
-        txn->failed = share_drop(txn, store_fragment_at(&before, i));
+        txn->failed = share_drop(txn, store_fragment_at(&before, i), i >= before.entry_count);
     if (txn->failed == AREG_OK && register_is_deleted(&before))
         txn->failed = tombstones_add(txn, slot, -1);
     if (txn->failed == AREG_OK)

@@ -47,15 +47,16 @@ static enum areg_error count_put(struct store_txn *txn, uint64_t number, uint32_
     return AREG_OK;
 }
 
-enum areg_error share_take(struct store_txn *txn, const struct stored_entry *entry)
+enum areg_error share_take(struct store_txn *txn, const struct stored_entry *entry, bool is_handoff)
 {
     uint32_t count;
     const enum areg_error error = share_count_get(txn, entry->place, &count);
     txn->state.shared_bytes += entry->fragment_bytes;
+    txn->state.handoff_bytes -= is_handoff ? entry->fragment_bytes : 0;
     return error || count == COUNT_UNKNOWN ? error : count_put(txn, entry->place, count + 1);
 }
 
-enum areg_error share_drop(struct store_txn *txn, const struct stored_entry *entry)
+enum areg_error share_drop(struct store_txn *txn, const struct stored_entry *entry, bool is_handoff)
 {
     if (entry->place == PLACE_INLINE)
         return AREG_OK;
@@ -65,6 +66,7 @@ enum areg_error share_drop(struct store_txn *txn, const struct stored_entry *ent
         return error;
     if (count == 0 || PLANTED(PLANT_FRAGMENT_FREED_EARLY))
         return txn->store->backend->fragment_del(txn, entry->place);
+    txn->state.handoff_bytes += is_handoff ? entry->fragment_bytes : 0;
     if (count == COUNT_UNKNOWN)
         return AREG_OK;
     txn->state.shared_bytes -= entry->fragment_bytes;
