@@ -25,8 +25,9 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 #define MISSED_NS (5 * SECOND)
 /* The timeout of a listing doubles with each failure. */
 static const struct backoff listing_backoff = {.first_ns = 4 * SECOND, .max_ns = 16 * SECOND};
-/* The other members of a configuration that was never decided may be gone for good. So many listings may fail. */
-enum { UNCHECKED_FAILURE_COUNT = 2 };
+/* The other members of a configuration that was never decided may be gone for good. After so many failed listings, a
+ * pending one is tried only as often as in routine. */
+enum { PENDING_FAILURE_COUNT = 2 };
 /* How often the mender looks whether a register that it names as lost or corrupt has been written. */
 #define WATCH_NS SECOND
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
@@ -200,14 +201,12 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 /* A pending configuration is surveyed only for flaws: after a start, and while it has some. */
 static bool needs_surveys(const struct ward *ward)
 {
-    const bool needs_check = ward->is_unchecked && ward->listing_failure_count <= UNCHECKED_FAILURE_COUNT;
-    return ward->is_final || (ward->is_stored && (needs_check || lacks_total(ward->left.counts) > 0));
+    return ward->is_final || (ward->is_stored && (ward->is_unchecked || lacks_total(ward->left.counts) > 0));
 }
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
     ward->handoff_pause_ns = 0;
-    ward->listing_failure_count = (unsigned)u64_min(ward->listing_failure_count, UNCHECKED_FAILURE_COUNT);
     set_due(mender, ward, u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns)));
     mender->task.wake_ns = 0;
 }
@@ -298,6 +297,8 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     if (!is_whole || lacks_total(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
+    if (!ward->is_final && ward->listing_failure_count > PENDING_FAILURE_COUNT)
+        pause_ns = ROUTINE_NS;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
     set_due(mender, ward, ward->is_asked ? now_ns : u64_max(u64_min(ward->due_ns, now_ns + pause_ns), ward->rested_ns));
     ward->is_asked |= ward->is_serving_ask && !is_whole;

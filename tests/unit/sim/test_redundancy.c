@@ -114,8 +114,10 @@ static void a_member_that_stays_keeps_its_handoffs_without_room_for_a_copy(void 
         put_all(value_bytes);
         set_quota(1, stats_of(1).used_bytes + value_bytes / 4);
         calm_begin_change(&calm, 1, code_handing_off(3, 2), (const uint32_t[]){0, 1, 3});
-        for (const uint64_t until_ns = calm.sim->now_ns + 20 * SECOND; sim_step(calm.sim, until_ns);)
+        for (const uint64_t until_ns = calm.sim->now_ns + 20 * SECOND; sim_step(calm.sim, until_ns);) {
             assert_int_equal(lacks_of(1).counts[LACK_HOLLOW], 0);
+            assert_int_equal(stats_of(1).handoff_bytes, stats_of(1).fragment_bytes / 2);
+        }
         assert_true(is_changed());
         assert_int_equal(stats_of(1).handoff_bytes, KEY_COUNT * value_bytes / 2);
         calm_crash_host(&calm, 3);
@@ -153,6 +155,61 @@ static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(
         assert_int_equal(lacks_of(0).counts[LACK_MISSING], KEY_COUNT - 1);
         calm_fini(&calm);
     }
+}
+
+static void a_change_leaves_a_full_member_no_promises_for_the_values_that_it_has_missed(void **state)
+{
+    (void)state;
+    static const char *const codes[] = {"ec:3+2", "rs:5,3", "repl:5"};
+    for (unsigned i = 0; i < 6; i++) {
+        begin(codes[i / 2], 5, 1 + i % 2, 3 * KEY_COUNT);
+        set_quota(0, FULL_BYTES);
+        put_all(INLINE_BYTES);
+        change(calm.sim->options.code, (const uint32_t[]){0, 1, 2, 3, 5});
+        assert_int_equal(stats_of(0).register_count, 0);
+        calm_fini(&calm);
+    }
+}
+
+/* A tombstone needs no room, and no quorum is left without the full member. */
+static void a_full_member_still_promises_if_the_move_needs_it(void **state)
+{
+    (void)state;
+    begin("repl:3", 3, 1, 1);
+    put_all(INLINE_BYTES);
+    assert_int_equal(calm_do(&calm, 0, CLIENT_DEL, 0, 0)->error, AREG_OK);
+    set_quota(3, FULL_BYTES);
+    change(code_plain(2, 1), (const uint32_t[]){0, 3});
+    assert_int_equal(stats_of(3).tombstone_count, 1);
+    calm_fini(&calm);
+}
+
+static bool holds_moves(const struct transit *transit, void *holds_listings)
+{
+    return transit->kind == MESSAGE_ADOPT || (*(bool *)holds_listings && transit->kind == MESSAGE_LIST_KEYS);
+}
+
+static void a_member_that_starts_during_a_change_is_checked_however_late_the_others_answer(void **state)
+{
+    (void)state;
+    bool holds_listings = true;
+    begin("repl:3", 3, 0, 1);
+    put_all(SHARED_BYTES);
+    calm.sim->holds = holds_moves;
+    calm.sim->holds_arg = &holds_listings;
+    calm_begin_change(&calm, 1, code_plain(3, 1), (const uint32_t[]){0, 1, 3});
+    calm_idle(&calm, SECOND);
+    calm_crash_host(&calm, 0);
+    calm_start_host(&calm, 0);
+    calm_idle(&calm, 60 * SECOND);
+    assert_true(lacks_of(0).is_unchecked);
+    holds_listings = false;
+    calm_idle(&calm, 60 * SECOND);
+    assert_false(is_changed());
+    assert_false(lacks_of(0).is_unchecked);
+    calm_release(&calm);
+    calm_idle(&calm, 20 * SECOND);
+    calm_fini(&calm);
 }
 
 /* ---------------------------------------------------------------- hollow handoffs */
@@ -213,6 +270,16 @@ static void hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has
     calm_idle(&calm, 20 * SECOND);
     assert_int_equal(status_of(1).shard_count, 0);
     assert_int_equal(calm_stored(&calm).fragment_bytes, 3 * KEY_COUNT * SHARED_BYTES / 2);
+    calm_fini(&calm);
+}
+
+static void hollow_handoffs_take_no_space_in_the_usage_of_their_pool(void **state)
+{
+    (void)state;
+    make_hollow(0);
+    assert_hollow_for(5 * SECOND);
+    assert_int_equal(status_of(1).usage.pools[0].fragment_bytes, KEY_COUNT * SHARED_BYTES / 2);
+    assert_int_equal(status_of(2).usage.pools[0].fragment_bytes, KEY_COUNT * SHARED_BYTES);
     calm_fini(&calm);
 }
 
@@ -335,6 +402,10 @@ int main(void)
         cmocka_unit_test(a_read_reports_a_rotten_handoff_and_its_bytes_stay_in_case_the_disk_recovers),
         cmocka_unit_test(rot_that_a_read_finds_in_a_shared_fragment_is_repaired_in_the_successor_too),
         cmocka_unit_test(rot_in_a_write_that_a_read_may_still_complete_is_repaired),
+        cmocka_unit_test(a_change_leaves_a_full_member_no_promises_for_the_values_that_it_has_missed),
+        cmocka_unit_test(a_full_member_still_promises_if_the_move_needs_it),
+        cmocka_unit_test(a_member_that_starts_during_a_change_is_checked_however_late_the_others_answer),
+        cmocka_unit_test(hollow_handoffs_take_no_space_in_the_usage_of_their_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
