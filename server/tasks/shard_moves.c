@@ -372,6 +372,22 @@ static bool has_sources(const struct shard_moves *moves, const struct shard_work
     return code_is_quorum(work->code, QUORUM_WRITE, sources);
 }
 
+/* Whether the map would shrink before a shard that is recoded. With members down, the smaller map may be the safer. */
+static bool is_early_to_shrink(const struct shard_moves *moves, const struct shard_work *own)
+{
+    const unsigned tolerance = code_tolerance(own->pool->code);
+    if (code_tolerance(own->code) <= tolerance ||
+        code_spare_count(own->code, members_that_are(moves, own, own->in_map, MEMBER_UP)) < (int)tolerance)
+        return false;
+    for (uint32_t i = 0; i < moves->shards.count; i++) {
+        const struct shard_work *work = moves->shards.entries[i].slot;
+        if (work != own && work->current.bytes > 0 && code_tolerance(work->code) > tolerance &&
+            code_tolerance(work->pool->code) <= tolerance)
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether the shard waits for a host. */
 static bool try_change(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work)
 {
@@ -385,6 +401,8 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
     }
     bool has_room = true;
     work->failure[0] = 0;
+    if (work->shard == MAP_SHARD && is_early_to_shrink(moves, work))
+        return false;
     for (unsigned i = 0; i < work->pool->code.n; i++) {
         const struct greeted_host *host = &moves->hosts[work->wanted[i]];
         if (host->state != MEMBER_UP) {

@@ -624,6 +624,25 @@ static void the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage(void *
     }
 }
 
+static void the_map_shrinks_after_its_pools(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:7", .quota_bytes = 1 << 30});
+    assert_int_equal(calm_do(&play.calm, CLIENT, CLIENT_PUT, 0, 24000)->error, AREG_OK);
+    run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
+    run(&play, (struct sim_edit){.kind = EDIT_SET_CODE, .pool = {.name = "default", .code = code_plain(7, 3)}});
+    unsigned spare = 0;
+    while (map_pool_slot_count(map_pool_of_shard(play.sim->maps.latest, MAP_SHARD), spare) > 0)
+        spare++;
+    calm_crash_host(&play.calm, spare); /* The pool waits for it. */
+    run(&play, (struct sim_edit){.kind = EDIT_RESUME});
+    assert_map(&play, 7, HEALTH_DEGRADED);
+    calm_start_host(&play.calm, spare);
+    assert_map(&play, 5, HEALTH_GOOD);
+    calm_fini(&play.calm);
+}
+
 static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **state)
 {
     (void)state;
@@ -680,6 +699,7 @@ int main(void)
         cmocka_unit_test(the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage),
         cmocka_unit_test(the_map_tolerates_the_loss_of_a_rack_if_a_pool_does),
         cmocka_unit_test(the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later),
+        cmocka_unit_test(the_map_shrinks_after_its_pools),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
