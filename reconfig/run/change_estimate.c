@@ -41,6 +41,7 @@ static void add_shard(struct change_estimate *estimate, const struct map_pool *p
         struct host_estimate *host = &estimate->hosts[map_shard(estimate->after, shard)->members[i]];
         const double bytes = voters_has(code_holders(pool->pool.code), i) ? data_bytes / pool->pool.code.k : 0;
         host->slot_count++;
+        host->kept_count += changes && voters_has(plan.keeping, i);
         host->bytes += bytes;
         host->received_bytes += changes && voters_has(plan.receiving, i) ? bytes : 0;
     }
@@ -294,6 +295,11 @@ enum areg_error change_estimate_make(struct change_estimate *estimate, struct in
             advise_on_pool(estimate, pool);
     if (after->is_paused && estimate->all.shard_count > 0)
         note(estimate, "nothing moves until: areg-reconfig resume");
+    for (unsigned i = 0; i < after->host_count; i++) {
+        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &after->hosts[i].id);
+        if (asked)
+            problems_note_copies(&estimate->notes, asked, estimate->hosts[i].kept_count);
+    }
     return error;
 }
 

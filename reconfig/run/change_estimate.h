@@ -13,6 +13,7 @@ struct move_cost {
 
 struct host_estimate {
     unsigned slot_count;   /* afterwards */
+    unsigned kept_count;   /* of these, in shards that change, with the same fragments */
     double bytes;          /* afterwards */
     double received_bytes; /* of the slots that move to it */
     double capacity_bytes; /* 0: unknown */

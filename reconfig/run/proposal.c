@@ -444,6 +444,36 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
+void problems_note_copies(struct problems *notes, const struct host_asked *host, unsigned shard_count)
+{
+    const struct host_status *status = &host->status;
+    const uint64_t slot_count = u64_max(host->membership_count - host->map_count, 1);
+    const uint64_t copy_bytes = status->index_bytes.value / slot_count * shard_count;
+    char text[UNITS_TEXT_BYTES];
+    if (copy_bytes > status->free_bytes.value + status->used_bytes.value / 4)
+        problems_add(notes, EXIT_CODE_OK,
+                     "until the change ends, %s keeps two copies of its small values, and may exceed its quota or "
+                     "reserve by up to %s",
+                     host->id.text, units_print_bytes(copy_bytes - status->free_bytes.value, text));
+}
+
+/* Without a map, only the members of transactional pools go beyond their room. */
+static void warn_of_copies(const struct admin *admin, const struct proposal *proposal)
+{
+    struct problems notes = {0};
+    for (const struct host_asked *host = proposal->hosts; host < proposal->hosts + proposal->host_count; host++) {
+        unsigned count = 0;
+        for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
+            const int position = config_member_index(&plan->wanted, &host->id);
+            count += position >= 0 && plan->wanted.kind >= POOL_TRANSACTIONAL &&
+                     voters_has(plan->keeping, (unsigned)position);
+        }
+        problems_note_copies(&notes, host, count);
+    }
+    for (unsigned i = 0; i < notes.count; i++)
+        admin_warn(admin, "warning: %s", notes.texts[i]);
+}
+
 /* A host before 0.2.0 would refuse to join at its limit, perhaps after the change is made in some shards. */
 static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
@@ -633,6 +663,8 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     proposal->host_count = host_count;
     if (!error && !proposal->is_rescue)
         warn_of_restore(admin, proposal);
+    if (!error && !proposal->is_of_map && problems->count == 0)
+        warn_of_copies(admin, proposal);
     allow_unref(list);
     return admin_fail(admin, error);
 }

@@ -1,6 +1,7 @@
 """Handoffs outlast a change beside a full host, or are counted and restored (docs/internals/protocol.md)."""
 
 import json
+import re
 import unittest
 
 import harness
@@ -20,7 +21,7 @@ class BesideAFullHost(unittest.TestCase):
         settings.write_text(f'storage = {{ quota = "{quota_mib} MiB"; }};\n')
         return ["-c", str(settings)]
 
-    def start(self, quotas_mib, **options):
+    def start(self, quotas_mib, count=COUNT, size=2 * MIB, **options):
         cluster = self.cluster = self.enterContext(harness.Clients("handoffs"))
         cluster.addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in quotas_mib}
         cluster.ids, genesis = list(quotas_mib), cluster.dir / "genesis.conf"
@@ -35,7 +36,7 @@ class BesideAFullHost(unittest.TestCase):
             self.hosts[host] = self.enterContext(harness.Aregd(genesis, host, cluster.dir / host, address, *flags))
         wait_until(lambda: cluster.reconfig("status").returncode == 0, 30, "every host serves")
         self.client, chance = self.enterContext(areg.Client(cluster.seeds, timeout=30)), harness.seeded_random()
-        self.values = {f"key{number}": chance.randbytes(2 * MIB) for number in range(COUNT)}
+        self.values = {f"key{number}": chance.randbytes(size) for number in range(count)}
         for key, value in self.values.items():
             self.client[key] = value
 
@@ -68,6 +69,12 @@ class BesideAFullHost(unittest.TestCase):
         self.cluster.reconfig("scrub", "s2")
         self.assertEqual(self.shown("s2")["status"]["scrub"]["damaged"], 1)
         self.assert_readable_without("s4")
+
+    def test_a_plan_names_the_host_that_has_no_room_to_copy_its_small_values(self):
+        self.start({"s1": 2, "s2": 64, "s3": 64}, count=1000, size=3000, transactional=True)
+        for words in ("plan", "delta", 4), ("plan", "pool", "set", "default", "--code", "rs:3,2", "--force"):
+            result = must(self.cluster.reconfig(*words))
+            self.assertEqual(re.findall(rb"(\w+) keeps two copies", result.stdout + result.stderr), [b"s1"])
 
     def test_hollow_handoffs_lower_the_tolerance_until_they_are_filled(self):
         self.start({"s1": 64, "s2": 64, "s3": 64})
