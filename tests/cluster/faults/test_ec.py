@@ -144,6 +144,7 @@ class Changes(unittest.TestCase):
         cluster = self.enterContext(harness.Cluster(5, "rs:5,3", name="ec-recode", sync="none", transactional=True))
         client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
         values = write(client, harness.seeded_random(), "key", 20, MIB)
+        must(cluster.reconfig("repair"))  # A slow member may have missed a write, which the change would send to it.
 
         def received_bytes():
             return sum(row["status"]["net"]["bytes_in"] for row in cluster.status().values())
