@@ -161,7 +161,7 @@ class Packages(unittest.TestCase):
         self.admin.must(STRICT.format("areg-backup"))
         self.admin.must("""install -d -o nobody /var/lib/prometheus/node-exporter
             cd /root/setup; install -D -m 600 -t /etc/areg/backup admin/*
-            systemctl enable --now areg-backup.timer; systemctl start areg-backup; systemctl start areg-backup
+            systemctl enable --now areg-backup.timer; for _ in {1..10}; do systemctl start areg-backup; done
             grep -q '^areg_backup_last_success_timestamp_seconds [1-9]' /var/lib/prometheus/node-exporter/*.prom
             areg del large; areg import /var/lib/areg-backup --key large""")
 
