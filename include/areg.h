@@ -1349,12 +1349,15 @@ AREG_API void areg_call_free(struct areg_call *call);
  * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
  */
 
-/** The data of one pool in an export, with what is unchanged since the earlier one. Keys with a TTL do not count. */
+#define AREG_TTL_CLASS_COUNT 8
+
+/** The data of one pool in an export, with what is unchanged since the earlier one. */
 struct areg_export_pool {
     char name[40];        /* "": all pools of the cluster file, if the export has no set-up */
-    uint64_t key_count;   /* registers, logs, queues and objects */
-    uint64_t value_bytes; /* of registers and objects; UINT64_MAX: unknown */
+    uint64_t key_count;   /* registers without a TTL, logs, queues and objects */
+    uint64_t value_bytes; /* of these, except for queues that are not encrypted; UINT64_MAX: unknown */
     uint64_t lost_count;  /* further keys, which the export could not read */
+    uint64_t ttl_counts[AREG_TTL_CLASS_COUNT]; /* [0]: all keys with a TTL; [i]: those with 2^i days or more left */
 };
 
 /** What an export or an import has done so far. Each part and each large record of a log counts as a register. */

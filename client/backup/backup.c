@@ -8,6 +8,7 @@
 #include "core/journal_key.h"
 #include "core/key.h"
 #include "core/minmax.h"
+#include "core/text/append.h"
 #include "core/time_units.h"
 
 #include <stdarg.h>
@@ -159,6 +160,13 @@ const struct cluster *backup_cluster(struct backup *backup)
     return backup->cluster;
 }
 
+static void note_missing_pool(struct backup *backup, const char *name)
+{
+    const char *last = strrchr(backup->missing_pools, ' ');
+    if (!last || strcmp(last + 1, name) != 0)
+        text_append(backup->missing_pools, sizeof backup->missing_pools, " %s", name);
+}
+
 static bool give_up_shard(struct backup *backup, uint32_t shard)
 {
     if (shard_table_find(&backup->missing, shard))
@@ -170,6 +178,7 @@ static bool give_up_shard(struct backup *backup, uint32_t shard)
     const struct pool *first = shard_is_genesis(shard) ? cluster_pool_of_shard(backup->cluster, shard) : NULL;
     const char *pool = shard == MAP_SHARD ? MAP_POOL_NAME : first ? first->name : backup->pool.name;
     const struct areg_problem problem = {.kind = AREG_PROBLEM_SHARD, .pool = pool};
+    note_missing_pool(backup, pool);
     if (shard == MAP_SHARD)
         backup_problem(backup, problem, "the map has no quorum, so the pools are those in a host's copy of it");
     else

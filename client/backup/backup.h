@@ -39,7 +39,8 @@ struct backup {
     struct pool pool;              /* "the call's pool", for all operations; zeroed: those of the cluster file */
     bool is_partial;               /* an export goes on past shards without a quorum, */
     struct shard_table missing;    /* which are these */
-    struct snapshot *snapshot;     /* borrowed; if set, it answers the reads and listings of the call's pool */
+    char missing_pools[EXPORT_POOL_NAMES_BYTES]; /* their pools, each after a space; cut if it is full */
+    struct snapshot *snapshot; /* borrowed; if set, it answers the reads and listings of the call's pool */
     enum areg_error error;
     struct areg_backup_report report;
 };

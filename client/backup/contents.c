@@ -2,6 +2,7 @@
 
 #include "client/backup/logs.h"
 #include "client/backup/setup.h"
+#include "client/call/coordination/stored.h"
 #include "client/call/object/stored.h"
 #include "core/key.h"
 #include "core/text/append.h"
@@ -41,16 +42,17 @@ void contents_note_record(const struct reader *reader)
     backup_problem(reader->backup, problem, "the export could not read it, so the file has no value for it");
 }
 
-void contents_note_end(const struct reader *reader)
+void contents_note_end(const struct reader *reader, bool has_all_shards)
 {
     struct backup *backup = reader->backup;
     const struct export_end *end = &reader->end;
-    backup->report.missing_shard_count = end->missing_shard_count;
+    backup->report.missing_shard_count = has_all_shards ? 0 : end->missing_shard_count;
     backup->report.missing_instant_count = end->missing_instant_count;
-    if (end->missing_shard_count > 0)
+    if (backup->report.missing_shard_count > 0)
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_SHARD},
-                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum",
-                       end->missing_shard_count, end->missing_shard_count > 1 ? "s" : "");
+                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum%s%s",
+                       end->missing_shard_count, end->missing_shard_count > 1 ? "s" : "",
+                       end->missing_pools[0] ? ", in these pools: " : "", end->missing_pools);
     if (end->missing_instant_count > 0) {
         backup->report.flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_NO_INSTANT},
@@ -64,10 +66,17 @@ void contents_note_end(const struct reader *reader)
     }
 }
 
-uint64_t contents_data_bytes(struct slice value, uint32_t flags)
+static uint64_t shown_bytes(struct slice value, uint32_t flags)
 {
     __attribute__((cleanup(name_fini))) struct object_name name = {0};
     return (flags & EXPORT_OBJECTS) && name_decode(value, &name) == AREG_OK ? name.manifest.bytes : value.bytes;
+}
+
+/* A queue that has become empty has lost nothing. */
+uint64_t contents_data_bytes(struct slice value, uint32_t flags)
+{
+    struct stored_queue queue;
+    return stored_queue_decode(value, &queue) ? 0 : shown_bytes(value, flags);
 }
 
 /* ---------------------------------------------------------------- pools */
@@ -110,21 +119,44 @@ static const char *pool_of(const struct export_record *record, const struct clus
     return best ? best->name : record->pool.name;
 }
 
-static void count_key(struct areg_export_pool *pool, const struct export_record *record, uint64_t value_bytes)
+/* An unknown size is UINT64_MAX, and so is any sum with it. */
+static uint64_t add_sizes(uint64_t a, uint64_t b)
 {
+    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+}
+
+static uint64_t data_bytes_of(const struct export_record *record)
+{
+    if (record->kind == EXPORT_LOST)
+        return UINT64_MAX;
+    return record->kind == EXPORT_SAME ? record->size.bytes : contents_data_bytes(record->value, record->flags);
+}
+
+static void count_expiring_key(struct areg_export_pool *pool, uint64_t ttl_ms)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    pool->ttl_counts[0]++;
+    for (size_t i = 1; i < AREG_TTL_CLASS_COUNT; i++)
+        pool->ttl_counts[i] += ttl_ms >= (uint64_t)DAY_MS << i;
+}
+
+/* `inner_bytes`: of the log or queue whose head this is. Sizes that release 0.3.0 has not noted add nothing there. */
+static void count_key(struct areg_export_pool *pool, const struct export_record *record, uint64_t inner_bytes)
+{
+    uint64_t value_bytes = data_bytes_of(record);
     pool->lost_count += record->kind == EXPORT_LOST;
     pool->key_count += record->kind != EXPORT_LOST;
     if (record->flags & EXPORT_IN_LOG)
-        return;
-    if (record->kind == EXPORT_SAME)
-        value_bytes = record->size.is_known ? record->size.bytes : UINT64_MAX;
-    if (__builtin_add_overflow(pool->value_bytes, value_bytes, &pool->value_bytes))
-        pool->value_bytes = UINT64_MAX;
+        value_bytes = value_bytes > 0 ? add_sizes(value_bytes, inner_bytes) : 0;
+    else if (record->kind == EXPORT_SAME && !record->size.is_known)
+        value_bytes = UINT64_MAX;
+    pool->value_bytes = add_sizes(pool->value_bytes, value_bytes);
 }
 
 /* ---------------------------------------------------------------- checking */
 
-static void check_key(const struct reader *reader, const struct cluster_setup *setup, areg_export_entry_fn *each)
+static void check_key(const struct reader *reader, const struct cluster_setup *setup, uint64_t inner_bytes,
+                      areg_export_entry_fn *each)
 {
     static const char *const states[] = {
         [EXPORT_PUT] = "value", [EXPORT_DEL] = "deleted", [EXPORT_SAME] = "unchanged", [EXPORT_LOST] = "lost"};
@@ -136,13 +168,15 @@ static void check_key(const struct reader *reader, const struct cluster_setup *s
                                             .key = key.at,
                                             .key_bytes = key.bytes,
                                             .state = states[kind],
-                                            .value_bytes = contents_data_bytes(record->value, record->flags),
+                                            .value_bytes = shown_bytes(record->value, record->flags),
                                             .ttl_ms = record->ttl_ms,
                                             .tag = {record->tag.z, record->tag.w}};
     struct areg_export_pool *pool =
-        kind == EXPORT_DEL || record->ttl_ms > 0 ? NULL : take_pool(&reader->backup->report, pool_of(record, setup));
-    if (pool)
-        count_key(pool, record, entry.value_bytes);
+        kind == EXPORT_DEL ? NULL : take_pool(&reader->backup->report, pool_of(record, setup));
+    if (pool && record->ttl_ms > 0)
+        count_expiring_key(pool, record->ttl_ms);
+    else if (pool)
+        count_key(pool, record, inner_bytes);
     if (each)
         each(&entry, reader->backup->arg);
 }
@@ -156,10 +190,15 @@ void contents_check(struct reader *reader, areg_export_entry_fn *each)
         backup_fail_memory(reader->backup);
     if (error)
         setup.pool_count = 0;
+    uint64_t inner_bytes = 0;
     for (add_pools(reader, &setup); reader->has_more; reader_advance(reader)) {
         contents_note_record(reader);
-        /* Pieces and the inner registers of logs are no keys for users. */
-        if (record->kind != EXPORT_PIECE && unit_key(record).bytes == record->key.bytes)
-            check_key(reader, &setup, each);
+        /* Pieces and the inner registers of logs are no keys for users. A head follows its inner registers. */
+        if (record->kind == EXPORT_PIECE)
+            continue;
+        const bool is_inner = unit_key(record).bytes != record->key.bytes;
+        if (!is_inner)
+            check_key(reader, &setup, inner_bytes, each);
+        inner_bytes = is_inner ? add_sizes(inner_bytes, data_bytes_of(record)) : 0;
     }
 }

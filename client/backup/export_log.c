@@ -62,6 +62,7 @@ static bool write_row(struct log_export *log, struct inner_row *row, enum pass p
         .tag = row->tag,
         .flags = EXPORT_IN_LOG | (log->head.is_decided ? EXPORT_DECIDED : 0),
         .base = log->earlier.base,
+        .size = {row->in_cluster != INNER_DELETED && row->earlier_bytes > 0, row->earlier_bytes},
     };
     note_written(log, row, row->in_cluster);
     return export_record(log->exporter, record);
@@ -229,6 +230,7 @@ static struct earlier take_earlier_log(struct log_export *log)
         struct inner_row *row = export_recall(log, record, inner);
         if (row) {
             row->tag = record->tag;
+            row->earlier_bytes = (uint32_t)(record->kind == EXPORT_SAME ? record->size.bytes : record->value.bytes);
             row->is_same = row->in_earlier == INNER_VALUE;
         }
     }

@@ -88,7 +88,7 @@ static unsigned field_count_of(const struct export_record *record)
         return 12;
     if (has_last_number(record))
         return 8;
-    return record->kind == EXPORT_END ? 4 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
+    return record->kind == EXPORT_END || record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
 }
 
 void export_record_put(struct bytes_writer *writer, const struct export_record *record)
@@ -114,6 +114,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_number(writer, record->end.missing_shard_count);
         field_put_number(writer, record->end.missing_instant_count);
         field_put_number(writer, record->end.flags);
+        field_put_text(writer, record->end.missing_pools);
     } else if (record->kind == EXPORT_POOL) {
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
@@ -234,6 +235,8 @@ static void get_end(struct field_reader *reader, struct export_end *end)
         end->missing_instant_count = field_get_number(reader, UINT64_MAX, malformed);
     if (field_has_more(reader))
         end->flags = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        get_string(reader, end->missing_pools, sizeof end->missing_pools);
 }
 
 /* The version comes first, because a later one may define other fields. */

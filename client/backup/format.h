@@ -20,6 +20,7 @@ enum {
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
     EXPORT_POOL_COUNT_MAX = 2 * POOL_COUNT_MAX, /* those of the cluster, and the deleted ones */
     EXPORT_INCARNATION_COUNT_MAX = 8,
+    EXPORT_POOL_NAMES_BYTES = 256,
     EXPORT_TAIL_BYTES_MAX = CLUSTER_NAME_BYTES_MAX + 9 * EXPORT_INCARNATION_COUNT_MAX + 32,
 };
 
@@ -81,6 +82,7 @@ struct export_end {
     uint64_t missing_shard_count;
     uint64_t missing_instant_count;
     uint64_t flags;
+    char missing_pools[EXPORT_POOL_NAMES_BYTES]; /* those of the missing shards, between spaces; "": unknown */
 };
 
 /** The size of a value or an object. */

@@ -31,9 +31,16 @@
 #define JOURNAL_NS_MIN UINT64_C(250000000)
 enum { JOURNAL_TIME_SHARE = 16 };
 
+/* The next file of the chain has what this one lacks, or lacks it, too. */
+static bool is_superseded(const struct importer *importer)
+{
+    return importer->has_more_files && !importer->keeps_existing;
+}
+
 void import_note(struct importer *importer)
 {
-    contents_note_record(&importer->reader);
+    if (importer->reader.record.kind != EXPORT_LOST || !is_superseded(importer))
+        contents_note_record(&importer->reader);
 }
 
 /* The journal vouches for the unchanged keys of a whole chain. But a part is wanted because keys have changed since. */
@@ -61,8 +68,9 @@ static enum journal_mode mode_at(const struct importer *importer, uint64_t offse
                            !importer->reader.header.pool[0] && !importer->backup->own_pool[0];
     if (importer->keeps_existing)
         return JOURNAL_KEEPS_EXISTING;
-    return is_of_all && (offset != JOURNAL_COMPLETE || importer->has_more_files) ? JOURNAL_RESTORES
-                                                                                 : JOURNAL_OVERWRITES;
+    if (!is_of_all)
+        return JOURNAL_OVERWRITES;
+    return offset != JOURNAL_COMPLETE || importer->has_more_files ? JOURNAL_RESTORES : JOURNAL_RESTORED;
 }
 
 static bool add_to_journal(struct importer *importer, uint64_t offset)
@@ -340,7 +348,8 @@ static bool run(struct importer *importer, const struct import_request *request)
         contents_check(reader, request->each);
     else if (backup->port && (reader->has_more || report->damage_count == 0))
         import_all(importer);
-    contents_note_end(reader);
+    if (!is_superseded(importer))
+        contents_note_end(reader, import_has_all_shards(importer));
     if (report->id == 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",
                            source->name);

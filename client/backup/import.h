@@ -55,6 +55,8 @@ bool import_expects_value(const struct importer *importer);
 bool import_fits_bucket(struct importer *importer);
 /** Fill in `pools`, and check that the cluster has them. */
 bool import_choose_pools(struct importer *importer);
+/** After the last record: whether the shards that the file lacks are all of pools that were not chosen. */
+bool import_has_all_shards(const struct importer *importer);
 /** Fail unless the pool is of the kind that such records need. */
 bool import_fits_pool(struct importer *importer, bool are_objects, const struct pool *target);
 /** NULL: this pool of the file is left out, or the call has failed. */

@@ -29,23 +29,27 @@ static void choose(struct importer *importer, const struct export_pool *source, 
         import_fits_pool(importer, source->kind == POOL_OBJECTS, target);
 }
 
+static void advise_creation(struct backup *backup, const struct export_pool *source)
+{
+    char code[CODE_TEXT_BYTES];
+    backup_problem(
+        backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
+        "the cluster has no pool %s; as an admin, run: areg-reconfig pool create %s --code %s --shards %u --%s",
+        source->name, source->name, code_print(source->code, code), source->shard_count, pool_kind_name(source->kind));
+}
+
 /* NULL, after reporting it: the cluster has no pool of this name with keys of its own. */
 static const struct pool *find_target(struct backup *backup, const struct export_pool *source)
 {
     const struct areg_problem problem = {.kind = AREG_PROBLEM_POOL};
     const struct pool *target = backup_find_pool(backup, source->name);
-    char code[CODE_TEXT_BYTES];
     if (target && !shard_is_genesis(target->shard_first))
         return target;
     if (target)
         backup_problem(backup, problem, "the export's pool %s has keys of its own, but here it is in the cluster file",
                        source->name);
     else if (!backup->error && source->shard_count > 0)
-        backup_problem(
-            backup, problem,
-            "the cluster has no pool %s; as an admin, run: areg-reconfig pool create %s --code %s --shards %u --%s",
-            source->name, source->name, code_print(source->code, code), source->shard_count,
-            pool_kind_name(source->kind));
+        advise_creation(backup, source);
     return NULL;
 }
 
@@ -119,9 +123,28 @@ static bool choose_one(struct importer *importer)
 
 bool import_choose_pools(struct importer *importer)
 {
-    if (!importer->backup->own_pool[0])
+    struct backup *backup = importer->backup;
+    if (!backup->own_pool[0])
         return choose_all(importer);
-    return backup_use_own_pool(importer->backup) && choose_one(importer);
+    if (backup_use_own_pool(backup))
+        return choose_one(importer);
+    const struct export_pool *source = reader_pool(&importer->reader, backup->own_pool);
+    if (source && backup->error == AREG_EINVAL)
+        advise_creation(backup, source);
+    return false;
+}
+
+bool import_has_all_shards(const struct importer *importer)
+{
+    struct export_end end = importer->reader.end;
+    char *rest = end.missing_pools;
+    if (importer->pool_count == 0 || !rest[0])
+        return false;
+    for (const char *name; (name = strsep(&rest, " "));)
+        for (unsigned i = 0; i < importer->pool_count; i++)
+            if (strcmp(importer->pools[i].source.name, reader_pool(&importer->reader, name) ? name : "") == 0)
+                return false;
+    return true;
 }
 
 struct import_pool *import_find_pool(struct importer *importer, const struct export_pool *source)

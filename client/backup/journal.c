@@ -21,6 +21,12 @@ struct newest {
     struct tag tag;
 };
 
+struct findings {
+    struct newest bound;    /* of first entries and completions */
+    struct newest restore;  /* the same, of imports of everything */
+    struct newest progress; /* of the other entries of the journal's export */
+};
+
 static void set_prefix(struct key_copy *own, struct slice prefix)
 {
     key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
@@ -79,9 +85,13 @@ bool journal_has_written(const struct journal *journal, struct tag tag)
     return at < journal->writer_count && tag.w < journal->writers[at];
 }
 
-/* `bound` is for first entries and completions, and `progress` for the other entries of the journal's export. */
-static void note_entry(struct journal *journal, const struct listed_key *listed, struct newest *bound,
-                       struct newest *progress)
+static void keep_newer(struct newest *newest, struct journal_entry entry, struct tag tag)
+{
+    if (tag_compare(tag, newest->tag) > 0)
+        *newest = (struct newest){entry, tag};
+}
+
+static void note_entry(struct journal *journal, const struct listed_key *listed, struct findings *found)
 {
     if (listed->key.bytes != journal->prefix.bytes + JOURNAL_TEXT_BYTES)
         return;
@@ -96,9 +106,10 @@ static void note_entry(struct journal *journal, const struct listed_key *listed,
     const struct journal_entry entry = {
         .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .mode = (enum journal_mode)text[JOURNAL_TEXT_BYTES - 1]};
     const bool is_bound = entry.offset == 0 || entry.offset == JOURNAL_COMPLETE;
-    struct newest *newest = is_bound ? bound : progress;
-    if ((is_bound || id == journal->id) && tag_compare(listed->tag, newest->tag) > 0)
-        *newest = (struct newest){entry, listed->tag};
+    if (is_bound || id == journal->id)
+        keep_newer(is_bound ? &found->bound : &found->progress, entry, listed->tag);
+    if (is_bound && entry.mode != JOURNAL_OVERWRITES && entry.mode != JOURNAL_KEEPS_EXISTING)
+        keep_newer(&found->restore, entry, listed->tag);
 }
 
 static struct journal_entry choose_last(const struct newest *bound, const struct newest *progress)
@@ -116,12 +127,12 @@ bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, s
     if (!backup_list(backup, (struct listing_options){.prefix = key_copy_slice(&journal->prefix)}, &listing))
         return false;
     struct listed_key listed;
-    struct newest bound = {0};
-    struct newest progress = {0};
+    struct findings found = {0};
     enum areg_error error;
     while ((error = listing_next(&listing, &listed)) == AREG_OK)
-        note_entry(journal, &listed, &bound, &progress);
-    journal->last = choose_last(&bound, &progress);
+        note_entry(journal, &listed, &found);
+    journal->last = choose_last(&found.bound, &found.progress);
+    journal->last_restore = found.restore.entry;
     if (error == AREG_EACCES)
         journal->prefix.bytes = 0;
     return error == AREG_ENOTFOUND || error == AREG_EACCES || listing_fail(&listing, error);

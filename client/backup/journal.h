@@ -22,7 +22,8 @@ enum journal_mode {
     JOURNAL_OVERWRITES = 'o',
     JOURNAL_KEEPS_EXISTING = 'k',
     JOURNAL_RESTORES = 'r',  /* it overwrites everything, and has more to write, so the pool is half restored */
-    JOURNAL_ABANDONED = 'a', /* an admin has accepted that state */
+    JOURNAL_RESTORED = 'd',  /* such an import is done */
+    JOURNAL_ABANDONED = 'a', /* an admin has accepted the half-restored pool */
 };
 
 struct journal_entry {
@@ -35,7 +36,8 @@ struct journal {
     uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
     struct journal_entry last;
-    struct tag last_tag; /* the largest of all entries */
+    struct journal_entry last_restore; /* as read: the same among the imports of everything, which no other one ends */
+    struct tag last_tag;               /* the largest of all entries */
     unsigned writer_count;
     uint64_t
         writers[JOURNAL_WRITER_COUNT_MAX]; /* of each handle that has imported this export: the w of its last entry */

@@ -64,8 +64,9 @@ enum inner_state { INNER_ABSENT, INNER_VALUE, INNER_DELETED, INNER_LOST };
 struct inner_row {
     struct inner inner;
     struct tag tag;
-    uint32_t value_bytes; /* UINT32_MAX: unknown */
-    uint8_t in_file;      /* enum inner_state */
+    uint32_t value_bytes;   /* UINT32_MAX: unknown */
+    uint32_t earlier_bytes; /* export: the size in the previous export; 0: unknown */
+    uint8_t in_file;        /* enum inner_state */
     uint8_t in_cluster;
     uint8_t in_earlier; /* export: in the previous export */
     bool is_same;       /* export: `tag` is that of the earlier export */

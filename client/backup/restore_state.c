@@ -54,10 +54,10 @@ bool restore_state_add_import(struct backup *backup, struct restore_state *state
     struct journal journal;
     if (state->is_open || !read_journal(backup, &journal))
         return !backup->error;
-    const struct journal_entry *last = &journal.last;
+    const struct journal_entry *last = &journal.last_restore;
     if (last->mode == JOURNAL_RESTORES)
         *state = (struct restore_state){.is_open = true, .is_import = true, .open_id = last->id};
-    else if (state->restored_id == 0 && last->mode == JOURNAL_OVERWRITES && last->offset == JOURNAL_COMPLETE)
+    else if (state->restored_id == 0 && last->mode == JOURNAL_RESTORED)
         state->restored_id = last->id;
     return true;
 }
@@ -74,8 +74,9 @@ static bool abandon_import(struct backup *backup, const struct pool *pool)
 {
     struct journal journal;
     backup->pool = *pool;
-    if (!read_journal(backup, &journal) || journal.last.mode != JOURNAL_RESTORES)
+    if (!read_journal(backup, &journal) || journal.last_restore.mode != JOURNAL_RESTORES)
         return !backup->error;
+    backup->report.id = journal.last_restore.id;
     return journal_add(backup, &journal,
                        (struct journal_entry){journal.last.id, journal.last.offset, JOURNAL_ABANDONED});
 }

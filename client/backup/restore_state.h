@@ -21,7 +21,7 @@ struct restore_state restore_state_of(const struct cluster_settings *settings);
 bool restore_state_add_import(struct backup *backup, struct restore_state *state);
 /** Both, from the cluster, with any key. */
 bool restore_state_read(struct backup *backup, struct restore_state *state);
-/** Close the open imports of all pools. */
+/** Close the open imports of all pools. The report gets the id of one. */
 bool restore_state_abandon_imports(struct backup *backup);
 
 /** The cluster's settings; from the hosts' copies if the call goes without the map's register. */

@@ -66,10 +66,12 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
 bool writer_finish(struct writer *writer, const char *why_kept)
 {
     const struct areg_backup_report *report = &writer->backup->report;
-    const struct export_record end = {
-        .kind = EXPORT_END,
-        .end = {.missing_shard_count = report->missing_shard_count,
-                .missing_instant_count = report->missing_instant_count,
-                .flags = report->flags & AREG_EXPORT_HALF_RESTORED ? EXPORT_HALF_RESTORED : 0}};
+    const char *pools = writer->backup->missing_pools;
+    struct export_record end = {.kind = EXPORT_END,
+                                .end = {.missing_shard_count = report->missing_shard_count,
+                                        .missing_instant_count = report->missing_instant_count,
+                                        .flags = report->flags & AREG_EXPORT_HALF_RESTORED ? EXPORT_HALF_RESTORED : 0}};
+    if (strlen(pools) + 1 < EXPORT_POOL_NAMES_BYTES)
+        memcpy(end.end.missing_pools, pools + 1, strlen(pools));
     return writer_put(writer, &end, NULL, 0) && write_buffer(writer) && writer->sink->commit(writer->sink, why_kept);
 }

@@ -142,7 +142,8 @@ void backup_display_problem(const struct areg_problem *problem, void *arg)
     }
     const bool is_warning = problem->kind == AREG_PROBLEM_PLAIN_POOL || problem->kind == AREG_PROBLEM_DOUBT;
     char *completed = call_complete(display->call, problem->detail);
-    fprintf(stderr, "areg: %s: %s: ", display->call->command->name, is_warning ? "warning" : name_of(problem->kind));
+    fprintf(stderr, "%s: %s: %s: ", display->call->program->name, display->call->command->name,
+            is_warning ? "warning" : name_of(problem->kind));
     escape_print_bytes(stderr, problem->key, problem->key_bytes);
     fputs(": ", stderr);
     escape_print_message(stderr, completed ? completed : problem->detail);

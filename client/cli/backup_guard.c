@@ -2,6 +2,7 @@
 
 #include "core/key.h"
 #include "core/minmax.h"
+#include "core/text/append.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -10,8 +11,15 @@
 
 /* A tiny pool halves in everyday use. So a loss must also have this size, or leave no key. */
 enum { LOST_KEY_COUNT_MIN = 4, LOST_BYTES_MIN = 64 << 10 };
+enum { DAY_MS = 24 * 3600 * 1000 };
 
 /* ---------------------------------------------------------------- which cluster */
+
+/* A lost key has no tag, and that of a large object is made from its id. */
+static bool may_be_later(struct areg_tag tag, struct areg_tag earlier)
+{
+    return tag.z > earlier.z || tag.z == 0 || earlier.z > UINT32_MAX;
+}
 
 void guard_note_key(const struct guard *guard, struct checked_export *checked, const struct areg_export_entry *entry)
 {
@@ -24,7 +32,7 @@ void guard_note_key(const struct guard *guard, struct checked_export *checked, c
         *own = (struct sampled_key){hash, entry->tag};
     if (hash != last->hash)
         return;
-    checked->same_key_count++;
+    checked->same_key_count += may_be_later(entry->tag, last->tag);
     checked->same_tag_count += entry->tag.z && entry->tag.z == last->tag.z && entry->tag.writer == last->tag.writer;
 }
 
@@ -40,7 +48,7 @@ static bool share_a_host(const struct areg_backup_report *a, const struct areg_b
 
 /*
  * A tag has a random part, and no import keeps it. So one common tag proves the same cluster, even if all hosts were
- * replaced. Without tags or incarnations, as in a file of release 0.3.0, only the keys are left to compare.
+ * replaced. Without tags or incarnations, as in a file of release 0.3.0, most keys must have been written since.
  */
 static enum guard_verdict judge_origin(const struct checked_export *last, const struct checked_export *next,
                                        char why[WHY_TEXT_BYTES])
@@ -57,9 +65,10 @@ static enum guard_verdict judge_origin(const struct checked_export *last, const 
     uint64_t sample_count = 0;
     for (size_t i = 0; i < GUARD_SAMPLE_COUNT; i++)
         sample_count += last->samples[i].hash != 0;
-    if (2 * next->same_key_count >= sample_count)
+    if (2 * next->same_key_count >= sample_count && next->report.restored_id == last->report.restored_id)
         return GUARD_ACCEPT;
-    snprintf(why, WHY_TEXT_BYTES, "it seems to be of another cluster: it lacks most keys of the newest backup");
+    snprintf(why, WHY_TEXT_BYTES,
+             "it seems to be of another cluster: most keys of the newest backup are missing or older");
     return GUARD_FOREIGN;
 }
 
@@ -130,7 +139,14 @@ static bool has_shrunk(const struct areg_export_pool *peak, const struct areg_ex
                  units_print_bytes(peak->value_bytes, sizes[0]), units_print_bytes(pool->value_bytes, sizes[1]));
     else
         return false;
+    text_append(why, WHY_TEXT_BYTES, " (if it often does, add --may-shrink %s)", peak->name[0] ? peak->name : "''");
     return true;
+}
+
+/* Otherwise its sizes mean nothing. But no such chain takes the place of another one. */
+static bool has_all_keys(const struct checked_export *next)
+{
+    return next->report.missing_shard_count == 0 || next->is_in_complete_chain;
 }
 
 static bool has_lost_pool(const struct areg_export_pool *peak, const struct checked_export *next,
@@ -142,14 +158,33 @@ static bool has_lost_pool(const struct areg_export_pool *peak, const struct chec
         snprintf(why, WHY_TEXT_BYTES, "the pool %s has vanished", peak->name);
         return true;
     }
-    /* Its sizes mean nothing. But no such chain takes the place of another one. */
-    if (report->missing_shard_count > 0 && !next->is_in_complete_chain)
+    if (!has_all_keys(next))
         return false;
     /* The first export with a set-up has names for the pools that were one before. */
     struct areg_export_pool all = {.value_bytes = UINT64_MAX};
     for (size_t i = 0; i < report->pool_count; i++)
         all.key_count += report->pools[i].key_count + report->pools[i].lost_count;
     return has_shrunk(peak, position < report->pool_count ? &report->pools[position] : &all, why);
+}
+
+/* Keys with a TTL have no peak. Those of the last export count if they should still have a day to live. */
+static bool has_lost_unexpired(const struct areg_backup_report *last, const char *name,
+                               const struct areg_backup_report *next, char why[WHY_TEXT_BYTES])
+{
+    const size_t before = find_pool(last->pools, last->pool_count, name);
+    const size_t after = find_pool(next->pools, next->pool_count, name);
+    const uint64_t age_ms = next->begin_ms - u64_min(last->begin_ms, next->begin_ms);
+    size_t ttl_class = 1;
+    while (ttl_class < AREG_TTL_CLASS_COUNT && (uint64_t)DAY_MS << ttl_class < age_ms + DAY_MS)
+        ttl_class++;
+    if (before == last->pool_count || after == next->pool_count || ttl_class == AREG_TTL_CLASS_COUNT)
+        return false;
+    struct areg_export_pool expected = last->pools[before];
+    struct areg_export_pool found = next->pools[after];
+    expected.key_count += expected.ttl_counts[ttl_class];
+    expected.value_bytes = 0;
+    found.key_count += found.ttl_counts[0];
+    return has_shrunk(&expected, &found, why);
 }
 
 static bool has_loss(const struct guard *guard, const struct checked_export *next, char why[WHY_TEXT_BYTES])
@@ -164,9 +199,14 @@ static bool has_loss(const struct guard *guard, const struct checked_export *nex
                  "it lacks the pools and the allow-list, which the last one has; it needs an admin's key");
         return true;
     }
-    for (size_t i = 0; i < guard->peaks.count; i++)
-        if (!is_exempt(guard, guard->peaks.pools[i].name) && has_lost_pool(&guard->peaks.pools[i], next, why))
+    for (size_t i = 0; i < guard->peaks.count; i++) {
+        const struct areg_export_pool *peak = &guard->peaks.pools[i];
+        if (is_exempt(guard, peak->name))
+            continue;
+        if (has_lost_pool(peak, next, why) ||
+            (has_all_keys(next) && has_lost_unexpired(last, peak->name, &next->report, why)))
             return true;
+    }
     return false;
 }
 

@@ -21,7 +21,7 @@ struct sampled_key {
 struct checked_export {
     struct areg_backup_report report;
     struct sampled_key samples[GUARD_SAMPLE_COUNT];
-    uint64_t same_key_count;   /* of the samples of the guard's `last`, those that this file has, too, */
+    uint64_t same_key_count;   /* of the samples of the guard's `last`, those that this file has with a later tag, */
     uint64_t same_tag_count;   /* and with the same tag */
     bool is_in_complete_chain; /* so it has a record even for the keys of a missing shard */
 };

@@ -268,7 +268,11 @@ class CCall(ctypes.Structure):
 
 
 class CExportPool(ctypes.Structure):
-    _fields_ = [("name", c_char * 40), *_fields(c_uint64, "key_count value_bytes lost_count")]
+    _fields_ = [
+        ("name", c_char * 40),
+        *_fields(c_uint64, "key_count value_bytes lost_count"),
+        ("ttl_counts", c_uint64 * 8),
+    ]
 
 
 class CBackupReport(ctypes.Structure):

@@ -39,15 +39,17 @@ static bool find(const struct admin *admin, const struct cluster_view *view, str
     return !import_find_open(admin->client, (uint32_t)(timeout_ns / MS), state) && (!error || state->is_open);
 }
 
-void open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status)
+bool open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status)
 {
     struct restore_state state;
-    if (find(admin, &status->view, &state) && state.is_open)
+    const bool is_open = find(admin, &status->view, &state) && state.is_open;
+    if (is_open)
         fprintf(to,
                 "warning: the %s of export %016" PRIx64 " is unfinished, so the cluster is half restored, and backups "
                 "are refused\n  unless it still runs, repeat its command; or keep the data as it is: areg-reconfig "
                 "restore --abandon\n",
                 state.is_import ? "import" : "restore", state.open_id);
+    return is_open;
 }
 
 void open_restore_print_json(struct json_writer *json, const struct admin *admin, const struct cluster_status *status)

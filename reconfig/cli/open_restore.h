@@ -6,8 +6,8 @@
 #include "core/text/json_writer.h"
 #include "reconfig/run/cluster_status.h"
 
-/** Each asks the cluster. A restore is found also without a quorum. */
-void open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status);
+/** Each asks the cluster. A restore is found also without a quorum. The first returns whether one is open. */
+bool open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status);
 void open_restore_print_json(struct json_writer *json, const struct admin *admin, const struct cluster_status *status);
 
 #endif

@@ -61,11 +61,11 @@ static enum exit_code plan_pool(struct restore *restore, const struct cluster_vi
     return EXIT_CODE_OK;
 }
 
-static enum exit_code find_open(struct restore *restore)
+static enum exit_code find_open(const struct admin *admin, uint64_t *open_id)
 {
     struct cluster_settings settings;
-    const enum exit_code code = admin_read_settings(restore->admin, &settings);
-    restore->open_id = restore_state_of(&settings).open_id;
+    const enum exit_code code = admin_read_settings(admin, &settings);
+    *open_id = restore_state_of(&settings).open_id;
     cluster_settings_fini(&settings);
     return code;
 }
@@ -91,7 +91,7 @@ enum exit_code restore_plan(struct restore *restore)
     view_drop(&view);
     map_unref(map);
     if (!code)
-        code = find_open(restore);
+        code = find_open(admin, &restore->open_id);
     return code ? code : restore_plan_keys(restore);
 }
 
@@ -211,13 +211,15 @@ static enum areg_error abandon(struct cluster_settings *settings, const void *ar
     return put_id(settings, cluster_settings_get(settings, FIELD_RESTORE_OPEN, NULL), 0);
 }
 
-enum exit_code restore_abandon(struct admin *admin)
+enum exit_code restore_abandon(struct admin *admin, uint64_t *open_id)
 {
     struct map *map = NULL;
     struct cluster_view view;
     enum exit_code code = admin_survey(admin, &map, &view);
     if (!code)
         code = hosts_check_admin(admin, view.hosts, view.host_count);
+    if (!code)
+        code = find_open(admin, open_id);
     if (!code && map->serial > 0)
         code = admin_edit_settings(admin, (struct settings_edit){.change = abandon, .reason = "restore --abandon"});
     view_drop(&view);

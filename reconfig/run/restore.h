@@ -58,8 +58,8 @@ enum exit_code restore_begin(struct restore *restore) MUST_USE;
 /** Compact the transactional pools, so that tokens keep rising. Then store the allow-list and the settings. */
 enum exit_code restore_finish(struct restore *restore) MUST_USE;
 void restore_fini(struct restore *restore);
-/** Close an open restore, and leave the cluster as it is. */
-enum exit_code restore_abandon(struct admin *admin) MUST_USE;
+/** Close an open restore, and leave the cluster as it is. `*open_id`: of its export; 0: there was none. */
+enum exit_code restore_abandon(struct admin *admin, uint64_t *open_id) MUST_USE;
 
 /* For restore.c, in restore_keys.c. */
 

@@ -155,7 +155,7 @@ static bool export_draft(struct job *job, const char *earlier, uint64_t flags)
                                                 .flags = flags | (job->is_consistent ? AREG_EXPORT_CONSISTENT : 0)};
     unlink(job->draft);
     job->metrics.pool_count = 0;
-    job->display = backup_display_begin(job->call, job->client, job->draft);
+    job->display = backup_display_begin(job->call, job->client, job->folder);
     job->report = (struct areg_backup_report){.struct_bytes = sizeof job->report};
     job->error = areg_export(job->client, job->draft, &options, &job->report);
     backup_display_end(&job->display, &job->report, job->error);
@@ -178,7 +178,7 @@ static void export_step(struct job *job, enum chain_step step)
             job->error != AREG_EINVAL)
             return;
         /* For example, a pool has been created anew, with another kind. */
-        call_warn(job->call, "warning: a new chain begins: %s", job->report.detail);
+        call_warn(job->call, "warning: the export cannot be incremental: %s", job->report.detail);
     }
     export_draft(job, NULL, AREG_EXPORT_PARTIAL);
 }
@@ -208,14 +208,19 @@ static enum exit_code export_and_judge(struct job *job, struct chain_plan plan)
 /* After a loss in one pool, the export still has the only copy of the other pools' last day. */
 static enum exit_code refuse(struct job *job)
 {
+    static const char *const remedies[] = {
+        [GUARD_HALF_RESTORED] =
+            "Repeat that command; or, to keep the data as it is, run: areg-reconfig restore --abandon",
+        [GUARD_FOREIGN] = "To fill a new cluster from this folder, use \"areg-reconfig restore\". To let its backups "
+                          "replace the folder's, run once with --force",
+        [GUARD_LOSS] = "If that is intended, run once with --force",
+    };
     char path[PATH_MAX];
     unlink(path_in_folder(job, DRAFT_NAME ".partial", path));
     if (job->verdict == GUARD_LOSS && rename(job->draft, path_in_folder(job, REFUSED_NAME, path)) == 0)
         call_say(job->call, "%s keeps this export until the next one", path);
     return call_fail(job->call, EXIT_CODE_REFUSED, "the export was not added, because %s. %s", job->objection,
-                     job->verdict == GUARD_HALF_RESTORED
-                         ? "Repeat that command; or, to keep the data as it is, run: areg-reconfig restore --abandon"
-                         : "If that is intended, run once with --force");
+                     remedies[job->verdict]);
 }
 
 static enum exit_code publish(struct job *job)

@@ -22,9 +22,11 @@ struct import {
     bool is_list;
     bool is_json;
     bool is_of_chain;
+    size_t first_position;  /* the files of the chain before it are older than `listed_pool` */
     uint64_t found;         /* see note_value(); with --list: 1 if anything was printed */
     uint64_t found_in_pool; /* the same for `listed_pool`, */
     uint64_t found_unnamed; /* and for the pools of the cluster file */
+    uint64_t deleted;       /* the same for deletions, in any pool */
 };
 
 static bool is_part(const struct areg_import_options *options)
@@ -128,14 +130,24 @@ static bool lacks_header(const struct areg_backup_report *report, void *arg)
     return report->id == 0;
 }
 
+static bool has_named_pool(const struct areg_backup_report *report, const char *pool)
+{
+    char names[sizeof report->named_pools + 2];
+    char name[sizeof report->pool + 2];
+    snprintf(names, sizeof names, " %s ", report->named_pools);
+    snprintf(name, sizeof name, " %s ", pool);
+    return strstr(names, name);
+}
+
 /* A pipe can be read only once, so the import itself judges it. `*is_chain`: each file follows the one before it. */
-static enum exit_code check_order(const struct import *import, const struct backup_files *files, bool *is_chain)
+static enum exit_code check_order(struct import *import, const struct backup_files *files, bool *is_chain)
 {
     const struct areg_import_options options = {.progress = lacks_header};
     uint64_t last_id = 0;
+    size_t first_with_pool = 0;
     *is_chain = files->count > 1;
     for (size_t i = 0; i < files->count && (files->count > 1 || files->folder); i++) {
-        struct areg_backup_report report = {0};
+        struct areg_backup_report report = {.struct_bytes = sizeof report};
         if (is_regular(files->paths[i]) && areg_import_check(files->paths[i], &options, &report) == AREG_ENOMEM)
             return call_fail_error(import->call, AREG_ENOMEM, "%s", report.detail);
         *is_chain &= report.id && (i == 0 || report.since_id == last_id);
@@ -146,7 +158,11 @@ static enum exit_code check_order(const struct import *import, const struct back
                              "the files before it, or use --force",
                              files->paths[i], i > 0 ? files->paths[i - 1] : "a full export");
         last_id = report.id;
+        if (import->listed_pool && !has_named_pool(&report, import->listed_pool))
+            first_with_pool = i + 1;
     }
+    if (*is_chain && first_with_pool < files->count && !import->is_check)
+        import->first_position = first_with_pool;
     return EXIT_CODE_OK;
 }
 
@@ -155,13 +171,15 @@ static void note_value(const struct areg_export_entry *entry, void *arg)
 {
     struct import *import = arg;
     const struct areg_import_options *options = &import->options;
-    if (strcmp(entry->state, "deleted") == 0)
-        return;
     uint64_t found = options->key_count == 0;
     for (size_t i = 0; i < options->key_count; i++)
         if (options->keys[i].key_bytes == entry->key_bytes &&
             memcmp(options->keys[i].key, entry->key, entry->key_bytes) == 0)
             found |= UINT64_C(1) << i;
+    if (strcmp(entry->state, "deleted") == 0) {
+        import->deleted |= found;
+        return;
+    }
     import->found |= found;
     import->found_in_pool |= import->listed_pool && strcmp(entry->pool, import->listed_pool) == 0 ? found : 0;
     import->found_unnamed |= entry->pool[0] ? 0 : found;
@@ -170,13 +188,9 @@ static void note_value(const struct areg_export_entry *entry, void *arg)
 /* A pool gets the file's only pool, or the one of its name, or else those of the cluster file. */
 static uint64_t found_values(const struct import *import, const struct areg_backup_report *report)
 {
-    char names[sizeof report->named_pools + 2];
-    char name[sizeof report->pool + 2];
     if (!import->listed_pool || report->pool[0])
         return import->found;
-    snprintf(names, sizeof names, " %s ", report->named_pools);
-    snprintf(name, sizeof name, " %s ", import->listed_pool);
-    return strstr(names, name) ? import->found_in_pool : import->found_unnamed;
+    return has_named_pool(report, import->listed_pool) ? import->found_in_pool : import->found_unnamed;
 }
 
 /* Nobody restores a part in order to delete it. The last file of a chain has a record of every key. */
@@ -189,6 +203,12 @@ static enum exit_code check_part(struct import *import, const char *path)
     options.each = note_value;
     const enum areg_error error = areg_import_check(path, &options, &report);
     const uint64_t all = (UINT64_C(1) << (options.key_count ? options.key_count : 1)) - 1;
+    if (options.key_count > 0 && !import->listed_pool && (import->found & import->deleted) &&
+        !(options.flags & AREG_IMPORT_KEEP_EXISTING))
+        return call_fail(import->call, EXIT_CODE_NOT_FOUND,
+                         "%s has the deletion of a chosen key in one pool, and a value in another; nothing was "
+                         "written. See them with --list, and choose one with --pool",
+                         path);
     if (found_values(import, &report) == all || (error && error != AREG_ENOTFOUND))
         return EXIT_CODE_OK;
     return call_fail(import->call, EXIT_CODE_NOT_FOUND,
@@ -220,10 +240,16 @@ static enum exit_code check_result(const struct import *import, const struct bac
         return call_fail(
             import->call, EXIT_CODE_STOPPED,
             "the last export lacks data, so some keys may be missing, or have the values of an earlier file");
+    if (report->missing_instant_count > 0 && files->folder && !is_part(options) && !import->listed_pool)
+        return call_fail(import->call, EXIT_CODE_STOPPED,
+                         "the last export may hold half of a transaction; to avoid that, name the files up to the "
+                         "last complete one");
     if (is_part(options) && !has_gaps &&
         report->value_count + report->kept_count + report->unchanged_count + report->resumed_count == 0)
-        return call_fail(import->call, EXIT_CODE_NOT_FOUND,
-                         "the export has only the deletion of what was chosen; import an earlier one that has a value");
+        return call_fail(
+            import->call, EXIT_CODE_NOT_FOUND,
+            "the export has only the deletion of what was chosen%s; import an earlier one that has a value",
+            options->flags & AREG_IMPORT_KEEP_EXISTING ? "" : ", so that is now deleted here, too");
     return EXIT_CODE_OK;
 }
 
@@ -233,7 +259,7 @@ static enum exit_code import_forwards(struct import *import, const struct backup
     const uint64_t flags = import->options.flags;
     struct areg_backup_report report = {0};
     enum exit_code code = EXIT_CODE_OK;
-    for (size_t i = 0; i < files->count; i++) {
+    for (size_t i = import->first_position; i < files->count; i++) {
         const bool is_newest = i == files->count - 1;
         import->options.flags =
             flags | (import->is_of_chain && !is_newest ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0);
@@ -262,11 +288,12 @@ static enum exit_code import_backwards(struct import *import, const struct backu
         has_gaps = false;
         if (pass > 1)
             call_say(import->call, "reading the files again, to find the gaps that remain");
-        for (size_t i = files->count; i-- > 0;) {
+        for (size_t i = files->count; i-- > import->first_position;) {
             struct areg_backup_report report;
             const bool is_newest = i == files->count - 1;
-            import->options.flags = flags | (is_newest ? 0 : AREG_IMPORT_SKIP_POOLS) |
-                                    (i == 0 || (is_newest && pass > 1) ? 0 : AREG_IMPORT_MORE_FILES);
+            import->options.flags =
+                flags | (is_newest ? 0 : AREG_IMPORT_SKIP_POOLS) |
+                (i == import->first_position || (is_newest && pass > 1) ? 0 : AREG_IMPORT_MORE_FILES);
             *error = import_file(import, files->paths[i], &report);
             const bool may_be_filled = *error == AREG_ECORRUPT && report.id && report.damage_count == 0 && !is_last;
             has_gaps |=
@@ -316,6 +343,14 @@ static enum exit_code find_and_import(struct import *import)
     return code;
 }
 
+/* Each file of a chain asks for the same compactions. A pool is missing only where it is not skipped. */
+static void show_problem(const struct areg_problem *problem, void *arg)
+{
+    const struct import *import = arg;
+    if (problem->kind != AREG_PROBLEM_POOL || !(import->options.flags & AREG_IMPORT_SKIP_POOLS) || import->listed_pool)
+        backup_display_problem(problem, arg);
+}
+
 static enum exit_code run_import(struct call *call)
 {
     struct import import = {.call = call};
@@ -357,7 +392,7 @@ static enum exit_code run_import(struct call *call)
         .fd = STDIN_FILENO,
         .flags = (keeps_existing ? AREG_IMPORT_KEEP_EXISTING : 0) | (is_forced ? AREG_IMPORT_FORCE : 0),
         .progress = goes_on,
-        .problem = backup_display_problem,
+        .problem = show_problem,
         .arg = &import,
         .prefix = prefix,
         .prefix_bytes = strlen(prefix),

@@ -149,6 +149,8 @@ static void print_key(const struct allow_record *record, enum key_step step)
     grant_print(stdout, record);
     if (step == KEY_STEP_OWN)
         fputs("; warning: this is your key, so you will need another admin's afterwards", stdout);
+    if (!is_refused && (step == KEY_STEP_NONE || step == KEY_STEP_OVERRIDE) && role_is_limited(record->grant.role))
+        fputs("; warning: it has access already, so stop its programs until the restore is done", stdout);
     if (step == KEY_STEP_REPLACED)
         fputs("; that host has another key here", stdout);
     puts(step == KEY_STEP_REMOVED ? "; this cluster has removed it" : "");
@@ -272,13 +274,15 @@ static enum exit_code abandon(struct call *call)
 {
     struct admin *admin = call->own;
     struct areg_backup_report report = {.struct_bytes = sizeof report};
-    const enum exit_code code = restore_abandon(admin);
+    uint64_t open_id = 0;
+    const enum exit_code code = restore_abandon(admin, &open_id);
     if (code)
         return code;
     const enum areg_error error = import_abandon(admin->client, &report);
     if (error)
         return call_fail_error(call, error, "%s%s", report.detail, backup_how_to_continue(error));
-    puts("no restore or import is open any more; the pools, the data and the allow-list stay as they are");
+    puts(open_id || report.id ? "abandoned; the pools, the data and the allow-list stay as they are"
+                              : "this cluster has no unfinished restore or import; nothing was changed");
     return EXIT_CODE_OK;
 }
 

@@ -213,7 +213,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
     capacity_print_warning(to, view);
     print_stuck_intent(to, view);
-    open_restore_print(to, admin, status);
+    const bool is_half_restored = open_restore_print(to, admin, status);
     bool has_command = hinted_close(&hinted);
     print_hosts_without_map(view);
     print_late_expiry(status->late_host);
@@ -225,9 +225,9 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     if (has_command && view_has_limited_key(view))
         printf("note: your key has the role %s; the commands above need an admin's key (--secret FILE)\n",
                role_name(hosts_role(view->hosts, view->host_count)));
-    printf("%s %s: %s\n", admin->inquiry->pool ? "pool" : "cluster",
+    printf("%s %s: %s%s\n", admin->inquiry->pool ? "pool" : "cluster",
            admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
-           health_word(status->health, findings_is_only_full(view)));
+           health_word(status->health, findings_is_only_full(view)), is_half_restored ? ", but half restored" : "");
 }
 
 /* ---------------------------------------------------------------- JSON */

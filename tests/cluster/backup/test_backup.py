@@ -75,7 +75,7 @@ class Registers(Case):
             put_all(self.old, values)
             exported = self.run_areg(self.source, 0, "export", prefix).stdout
             records = [record for _, record in frames(exported)]
-            self.assertEqual([records[0][:4], records[-1]], [["areg-export", 1, prefix, 0], ["end", 0, 0, 0]])
+            self.assertEqual([records[0][:4], records[-1]], [["areg-export", 1, prefix, 0], ["end", 0, 0, 0, ""]])
             self.assertEqual(sorted((record[1], record[5]) for record in records[1:-1]), sorted(values.items()))
             self.run_areg(self.target, 0, "import", "-", stdin=exported)
             self.assertEqual(content(self.new, prefix), values)

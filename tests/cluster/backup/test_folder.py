@@ -134,7 +134,7 @@ class Guard(Case):
         must(self.cluster.reconfig("pool", "delete", "named", "--yes"))
         self.assert_refused("named has vanished", "--may-shrink=small")
 
-    def test_bytes_count_also_if_they_are_unchanged_and_keys_with_a_ttl_do_not(self) -> None:
+    def test_bytes_count_also_if_they_are_unchanged_and_keys_with_a_short_ttl_do_not(self) -> None:
         self.put({b"large": bytes(100_000)})
         must(self.cluster.areg("put", "session", "--ttl=1h", stdin=bytes(500_000)))
         self.night()
@@ -144,6 +144,34 @@ class Guard(Case):
         (self.folder / ".index").unlink()
         self.put({b"large": b""})
         self.assert_refused("to 160 B")
+
+    def test_the_records_of_a_log_count_also_if_they_are_unchanged(self) -> None:
+        log = self.enterContext(areg.Client(self.cluster.seeds, timeout=30)).log("events")
+        for size in [3000] * 100 + [100_000]:
+            log.append(bytes(size))
+        for flags in [], ["--consistent"], []:
+            self.night(*flags)
+        (self.folder / ".index").unlink()
+        must(self.cluster.areg("log", "del", "events"))
+        self.assert_refused("to 160 B (if it often does, add --may-shrink default)")
+
+    def test_finished_jobs_are_no_loss(self) -> None:
+        client = self.enterContext(areg.Client(self.cluster.seeds, timeout=30))
+        for queue in client.queue("short"), client.queue("long", long=True):
+            for _ in range(60):
+                queue.push(bytes(3000))
+            self.night()
+            self.night()
+            while job := queue.take():
+                job.finish()
+            self.night()
+
+    def test_keys_that_are_gone_long_before_their_ttl_are_a_loss(self) -> None:
+        for number in range(41):
+            must(self.cluster.areg("put", f"carts/{number}", "1", "--ttl=720h"))
+        self.night()
+        must(self.cluster.areg("del", "--prefix", "carts/", "--yes"))
+        self.assert_refused("from 81 to 40 keys")
 
     def test_a_damaged_chain_does_not_push_out_an_intact_one(self) -> None:
         self.night("--chain=1")
@@ -206,9 +234,26 @@ class BadNights(Case):
             self.assertEqual([record.data for record in client.log("far/log").read()], records)
         self.hosts["s2"].start()
         self.night()
-        must(self.other_cluster().reconfig("restore", self.folder, "--yes"))
+        self.assertNotRegex(must(self.other_cluster().reconfig("restore", self.folder, "--yes")).stderr,
+                            b"unreadable|lacks")
+        self.assertEqual(must(self.other_cluster().areg("import", self.folder)).stderr.count(b"pool compact"), 1)
         self.night("--keep=1", "--chain=1")
         self.assertEqual((self.kinds(), self.missing()), (["full"], []))
+
+    def test_a_deleted_pool_comes_back_as_advised_although_the_file_lacks_another_one(self) -> None:
+        must(self.cluster.reconfig("pool", "create", "near", "--code=repl:1", "--shards=1", "--on=s1", "--force"))
+        must(self.cluster.areg("put", "--pool=near", "key", "1"))
+        self.hosts["s2"].kill()
+        self.assertNotIn("next.areg", self.night("--timeout=1s", code=PARTIAL))
+        other = self.other_cluster()
+        said = other.areg("import", self.folder, "--pool=near").stderr.decode()
+        advice = re.search(r"areg-reconfig (pool create.*)", said)
+        must(other.reconfig(*advice[1].split(), "--force"))
+        must(other.areg("import", self.folder, "--pool=near"))
+        self.assertEqual(other.areg("ls", "--pool=near").stdout, b"key\n")
+        result = other.areg("import", self.folder, "--prefix=orders/")
+        self.assertEqual(result.returncode, PARTIAL)
+        self.assertRegex(result.stderr, rb"in these pools:.* far")
 
     def test_a_partial_full_export_does_not_stand_for_the_folder(self) -> None:
         self.night()
@@ -231,6 +276,8 @@ class BadNights(Case):
         report = json.loads(must(self.cluster.areg("import", "--check", "--json", file)).stdout)
         self.assertEqual([report[name] for name in ("values", "consistent", "missing_instants")], [42, False, 1])
         self.assertEqual(self.cluster.reconfig("restore", file, "--yes").returncode, PARTIAL)
+        file.rename(self.files()[0])
+        self.assertEqual(self.cluster.areg("import", self.folder).returncode, PARTIAL)
 
 
 class BusyPool(Case):

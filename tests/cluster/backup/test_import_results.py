@@ -59,9 +59,10 @@ class Values(Case):
         file = export(cluster, "deletions")
         self.client["twin"] = b"new"
         self.assert_fails(cluster.areg("import", file, "--key", "twin", "--pool", "default"), NOT_FOUND, b"deletion")
+        self.assert_fails(cluster.areg("import", file, "--key", "twin"), NOT_FOUND, b"--pool")
         self.assertEqual(self.client["twin"], b"new")
         piped = cluster.areg("import", "-", "--key", "single", stdin=file.read_bytes())
-        self.assert_fails(piped, NOT_FOUND, b"deletion")
+        self.assert_fails(piped, NOT_FOUND, b"now deleted here")
 
 
 class Gaps(Case):

@@ -71,7 +71,7 @@ class Unfinished(unittest.TestCase):
 
     def assert_open(self, cluster: Any, command: str) -> None:
         self.assertEqual(open_command(cluster), command)
-        self.assertRegex(cluster.reconfig("status").stdout, rb"half restored.*\n.*--abandon")
+        self.assertRegex(cluster.reconfig("status").stdout, rb"(?s)half restored.*--abandon.*, but half restored\n$")
         result = cluster.areg("backup", cluster.dir / "other", "--force")
         self.assertEqual((result.returncode, b"--abandon" in result.stderr), (REFUSED, True), result)
 
@@ -93,15 +93,20 @@ class Unfinished(unittest.TestCase):
     def test_an_import_stays_open_between_its_files_until_it_is_repeated(self) -> None:
         cluster = self.half_restored("import")
         self.assert_open(cluster, "import")
+        for flag in "--keep-existing", "--pool=default":
+            must(cluster.areg("import", min(self.folder.glob("*.areg")), flag))
+            self.assert_open(cluster, "import")
         must(cluster.areg("import", self.folder))
         self.assert_closed(cluster)
 
     def test_either_can_be_abandoned(self) -> None:
         for command in "restore", "import":
             cluster = self.half_restored(command)
+            must(cluster.areg("import", self.folder, "--keep-existing"))
             for words in [], ["--abandon", self.folder]:
                 self.assertEqual(cluster.reconfig("restore", *words).returncode, USAGE)
-            must(cluster.reconfig("restore", "--abandon"))
+            for words in b"abandoned", b"nothing was changed":
+                self.assertIn(words, must(cluster.reconfig("restore", "--abandon")).stdout)
             self.assert_closed(cluster)
 
     def test_a_repetition_does_not_take_a_file_that_has_entered_the_folder_since(self) -> None:
@@ -160,6 +165,15 @@ class OlderFolders(unittest.TestCase):
         reader = site.application("reader", "--role", "read")
         self.assertEqual(reader.areg("backup", site.dir / "other").returncode, REFUSED)
         self.assertEqual(reader.reconfig("restore", "--abandon").returncode, DENIED)
+
+    def test_the_plan_names_the_keys_that_would_see_half_of_the_data(self) -> None:
+        site = self.site
+        for name in "early", "late":
+            site.application(name, "--role", "write")
+        folder = self.lose_all_disks()
+        must(site.reconfig("allow", "add", "early", harness.public_key(site.dir, "early"), "--role", "write"))
+        warned = [line for line in site.reconfig("restore", folder).stdout.splitlines() if b"stop its" in line]
+        self.assertEqual([b"early" in line for line in warned], [True])
 
     def give_host(self, name: str, old_key: str) -> None:
         site = self.site
