@@ -10,7 +10,7 @@ else()
 endif()
 areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_SLOW_MODES=1
           COMMAND ${campaign} ${release_lab} 3600)
-areg_test(sim.tolerance.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_MODE=--tolerance
+areg_test(sim.tolerance.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_TEST_MODE=--tolerance
           COMMAND ${campaign} ${release_lab} 3600)
 
 # Seeds that have found a bug before.

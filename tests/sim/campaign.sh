@@ -2,7 +2,7 @@
 # Runs random seeds for SECONDS, and fails if any run fails. AREG_SEED sets the first seed. Each mode below gets the
 # same time. Without flags, the seed chooses the kind of run; a third of the transactional runs have transactions.
 # AREG_SLOW_MODES=1 adds the modes in which one seed would outlast its share of a short campaign.
-# AREG_MODE=FLAGS runs only that mode.
+# AREG_TEST_MODE=FLAGS runs only that mode.
 #   campaign.sh AREG_LAB SECONDS [FLAG...]
 set -euo pipefail
 seed=${AREG_SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
@@ -39,7 +39,7 @@ if [[ -n ${AREG_SLOW_MODES:-} ]]; then
         "--code ec:3+2 --backups --ops 60"
     )
 fi
-[[ -z ${AREG_MODE:-} ]] || modes=("$AREG_MODE")
+[[ -z ${AREG_TEST_MODE:-} ]] || modes=("$AREG_TEST_MODE")
 share=$((${AREG_TEST_SECONDS:-$2} * 1000 / ${#modes[@]}))ms
 echo "AREG_SEED=$seed"
 status=0
