@@ -398,12 +398,13 @@ struct hello_reply {
     uint64_t incarnation;
     uint32_t version_min;
     uint32_t version_max;
-    struct slice numbers; /* the same as in the request, if that has some; empty from older releases */
-    bool is_outvoted;     /* most of the host's peers have another cluster map; 0.2.0 sends it only with FENCE_NONE */
-    bool knows_maps;      /* false from releases before 0.2.0; then the next two do not travel */
-    uint64_t map_serial;  /* the largest serial number that the host has stored */
-    uint64_t copy_serial; /* of its copy of the map; 0: it has none */
-    bool knows_watch;     /* travels only with `knows_maps` */
+    struct slice numbers;   /* the same as in the request, if that has some; empty from older releases */
+    bool is_outvoted;       /* most of the host's peers have another cluster map; 0.2.0 sends it only with FENCE_NONE */
+    bool knows_maps;        /* false from releases before 0.2.0; then the next two do not travel */
+    uint64_t map_serial;    /* the largest serial number that the host has stored */
+    uint64_t copy_serial;   /* of its copy of the map; 0: it has none */
+    bool knows_watch;       /* travels only with `knows_maps` */
+    uint8_t moving_percent; /* likewise; see copies_moving_percent(). 0 from releases before 0.4.0 */
     uint64_t settings_serial; /* likewise; of its copy of the cluster's settings, or 0 */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };

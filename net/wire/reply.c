@@ -339,6 +339,8 @@ static unsigned fence_field_count(const struct reply *reply)
         return 0;
     if (reply->status != REPLY_OK)
         return reply->fence != FENCE_NONE;
+    if (reply->hello.knows_maps && reply->hello.moving_percent > 0)
+        return 8;
     if (reply->hello.knows_maps && reply->hello.settings_serial > 0)
         return 7;
     if (reply->hello.knows_maps && reply->hello.is_outvoted && reply->fence != FENCE_NONE)
@@ -370,6 +372,8 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
     reply->hello.is_outvoted |= field_has_more(reader) && field_get_bool(reader, "`is outvoted` is not a boolean");
     if (field_has_more(reader))
         reply->hello.settings_serial = field_get_number(reader, UINT64_MAX, "the settings' serial is not a number");
+    if (field_has_more(reader))
+        reply->hello.moving_percent = (uint8_t)field_get_number(reader, 100, "`moving percent` is not a percentage");
 }
 
 /* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
@@ -569,6 +573,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_bool(writer, reply->hello.is_outvoted);
     if (fence_count > 6)
         field_put_number(writer, reply->hello.settings_serial);
+    if (fence_count > 7)
+        field_put_number(writer, reply->hello.moving_percent);
 }
 
 #define FITS_HELLO(body) (sizeof(struct body) <= sizeof(struct hello_reply))

@@ -46,6 +46,13 @@ bool plan_of_map(struct plan *plan, const struct map *before, const struct map *
     return plan->renewed.bits || !map_is_content_with(after, &plan->base);
 }
 
+bool plan_is_upkeep(const struct plan *plan)
+{
+    return plan->is_leaver_down || plan->renewed.bits ||
+           (!plan->coming.bits && code_equal(plan->base.code, plan->wanted.code) &&
+            plan->base.delta == plan->wanted.delta && plan->base.kind == plan->wanted.kind);
+}
+
 bool plan_is_switch(const struct plan *plan)
 {
     return plan->wanted.kind > plan->base.kind;

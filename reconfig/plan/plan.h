@@ -22,6 +22,8 @@ struct plan {
     uint64_t value_bytes; /* the mean size of the shard's values */
     double data_bytes;    /* the size of all of them */
     double holder_bytes;  /* what the shard takes on the disk of each host that holds fragments of `base` */
+
+    unsigned moving_count_max; /* of the pool's shards at a time, if a member is full; 0: no limit */
 };
 
 /** Fill in the rest of a plan, from its `base`, `wanted` and `renewed`. */
@@ -35,6 +37,9 @@ bool plan_of_map(struct plan *plan, const struct map *before, const struct map *
 
 /** Whether the plan switches a plain pool to a decided one. */
 bool plan_is_switch(const struct plan *plan);
+
+/** Whether it is a compaction, only gives new addresses, or replaces a lost member. These must work on full hosts. */
+bool plan_is_upkeep(const struct plan *plan);
 
 /** Whether the member at this position in `wanted` is in `base`, with another address. */
 bool plan_moves(const struct plan *plan, unsigned position);

@@ -31,8 +31,11 @@ static void add_cost(struct move_cost *cost, const struct plan *plan)
 }
 
 /* Compares the two maps, so the work that is left from earlier edits does not count. */
-static void add_shard(struct change_estimate *estimate, const struct map_pool *pool, uint32_t shard, double data_bytes)
+static void add_shard(struct change_estimate *estimate, const struct map_pool *pool, uint32_t shard,
+                      const struct pool_size *size)
 {
+    const double data_bytes = size->shard_bytes;
+    const double register_count = size->register_count / pool->pool.shard_count;
     struct plan plan = {.data_bytes = data_bytes};
     const bool is_old = map_wanted_config(estimate->before, shard, &plan.base);
     plan.base.index = UINT32_MAX - 1; /* at least the index that the map asks for */
@@ -41,16 +44,22 @@ static void add_shard(struct change_estimate *estimate, const struct map_pool *p
         struct host_estimate *host = &estimate->hosts[map_shard(estimate->after, shard)->members[i]];
         const double bytes = voters_has(code_holders(pool->pool.code), i) ? data_bytes / pool->pool.code.k : 0;
         host->slot_count++;
-        host->kept_count += changes && voters_has(plan.keeping, i);
+        if (changes && voters_has(plan.keeping, i) && host->copied_pool != pool) {
+            host->copied_pool = pool;
+            host->copied_count += register_count;
+        }
         host->bytes += bytes;
         host->received_bytes += changes && voters_has(plan.receiving, i) ? bytes : 0;
     }
+    for (unsigned i = 0; is_old && i < plan.base.member_count; i++)
+        estimate->hosts[map_shard(estimate->before, shard)->members[i]].held_count += register_count;
     if (!changes)
         return;
     for (unsigned i = 0; i < plan.base.member_count; i++)
         plan.is_leaver_down |= voters_has(plan.leaving, i) &&
                                host_set_has(&estimate->down, map_shard(estimate->before, shard)->members[i]);
     estimate->replaces_lost |= plan.is_leaver_down || plan.renewed.bits;
+    estimate->is_optional |= !plan_is_upkeep(&plan);
     add_cost(&estimate->pools[pool - estimate->after->pools], &plan);
     add_cost(&estimate->all, &plan);
 }
@@ -74,7 +83,7 @@ static enum areg_error count_cost(struct change_estimate *estimate, struct inqui
                  units_print_bytes((uint64_t)size.value_bytes, bytes), size.register_count,
                  size.register_count == 1 ? "" : "s");
         for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
-            add_shard(estimate, pool, pool->pool.shard_first + i, size.shard_bytes);
+            add_shard(estimate, pool, pool->pool.shard_first + i, &size);
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))
@@ -297,8 +306,11 @@ enum areg_error change_estimate_make(struct change_estimate *estimate, struct in
         note(estimate, "nothing moves until: areg-reconfig resume");
     for (unsigned i = 0; i < after->host_count; i++) {
         const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &after->hosts[i].id);
-        if (asked)
-            problems_note_copies(&estimate->notes, asked, estimate->hosts[i].kept_count);
+        const struct host_estimate *host = &estimate->hosts[i];
+        const bool is_allowed = estimate->is_forced || estimate->replaces_lost || !estimate->is_optional;
+        if (asked && host->copied_count > 0)
+            problems_check_copies(is_allowed ? &estimate->notes : problems, asked,
+                                  host->copied_count / host->held_count, is_allowed);
     }
     return error;
 }

@@ -13,10 +13,12 @@ struct move_cost {
 
 struct host_estimate {
     unsigned slot_count;   /* afterwards */
-    unsigned kept_count;   /* of these, in shards that change, with the same fragments */
     double bytes;          /* afterwards */
     double received_bytes; /* of the slots that move to it */
     double capacity_bytes; /* 0: unknown */
+    double held_count;     /* its registers before */
+    double copied_count;   /* of these, those of one changing shard of each pool, where it keeps its fragments */
+    const struct map_pool *copied_pool; /* the last that was counted */
 };
 
 /** The caller sets the first four fields, and zeroes the others. Hosts have the same positions in both maps. */
@@ -32,6 +34,7 @@ struct change_estimate {
     unsigned fullest;
     double register_count;  /* of the shards that change */
     bool replaces_lost;     /* some member that is replaced has no data to give */
+    bool is_optional;       /* some shard's change is no upkeep */
     bool has_idle_newcomer; /* it gets no slots; as a spare of the cluster file, it may be in both maps */
     struct problems notes;  /* advice, which prevents nothing */
 };

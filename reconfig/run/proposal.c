@@ -4,6 +4,7 @@
 #include "client/health/findings.h"
 #include "core/address.h"
 #include "core/compaction.h"
+#include "core/copies.h"
 #include "core/minmax.h"
 #include "core/text/units.h"
 #include "reconfig/run/allow_edit.h"
@@ -444,34 +445,73 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
-void problems_note_copies(struct problems *notes, const struct host_asked *host, unsigned shard_count)
+static uint64_t copy_bytes_of(const struct host_status *status)
 {
-    const struct host_status *status = &host->status;
-    const uint64_t slot_count = u64_max(host->membership_count - host->map_count, 1);
-    const uint64_t copy_bytes = status->index_bytes.value / slot_count * shard_count;
-    char text[UNITS_TEXT_BYTES];
-    if (copy_bytes > status->free_bytes.value + status->used_bytes.value / 4)
-        problems_add(notes, EXIT_CODE_OK,
-                     "until the change ends, %s keeps two copies of its small values, and may exceed its quota or "
-                     "reserve by up to %s",
-                     host->id.text, units_print_bytes(copy_bytes - status->free_bytes.value, text));
+    return copies_bytes(status->index_bytes.value, status->register_count.value, status->tombstone_count.value);
 }
 
-/* Without a map, only the members of transactional pools go beyond their room. */
-static void warn_of_copies(const struct admin *admin, const struct proposal *proposal)
+void problems_check_copies(struct problems *problems, const struct host_asked *host, double share, bool is_allowed)
+{
+    const struct host_status *status = &host->status;
+    const uint64_t copy_bytes = (uint64_t)(share * (double)copy_bytes_of(status));
+    const uint64_t excess_bytes = copy_bytes - u64_min(copy_bytes, status->free_bytes.value);
+    char text[UNITS_TEXT_BYTES];
+    if (excess_bytes > u64_max(status->used_bytes.value / COPIES_REFUSED_SHARE, COPIES_EXCESS_BYTES_MIN))
+        problems_add(problems, is_allowed ? EXIT_CODE_OK : EXIT_CODE_REFUSED,
+                     "while a shard changes, %s keeps two copies of its small values, and would exceed its quota or "
+                     "reserve by about %s%s",
+                     host->id.text, units_print_bytes(excess_bytes, text),
+                     is_allowed ? "" : ": raise its quota, delete values, or use --force");
+}
+
+static bool keeps_fragments(const struct plan *plan, const struct host_asked *host)
+{
+    const int position = config_member_index(&plan->wanted, &host->id);
+    return position >= 0 && voters_has(plan->keeping, (unsigned)position);
+}
+
+/* Without a map, only the members of transactional pools go beyond their room. A rescue is not paced. */
+static void check_copies(const struct admin *admin, const struct proposal *proposal, const struct host_asked *host,
+                         struct problems *problems)
 {
     struct problems notes = {0};
-    for (const struct host_asked *host = proposal->hosts; host < proposal->hosts + proposal->host_count; host++) {
-        unsigned count = 0;
-        for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
-            const int position = config_member_index(&plan->wanted, &host->id);
-            count += position >= 0 && plan->wanted.kind >= POOL_TRANSACTIONAL &&
-                     voters_has(plan->keeping, (unsigned)position);
-        }
-        problems_note_copies(&notes, host, count);
+    bool is_allowed = proposal->is_forced || proposal->is_rescue;
+    unsigned count = 0;
+    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
+        is_allowed |= plan_is_upkeep(plan);
+        if (plan->wanted.kind >= POOL_TRANSACTIONAL && keeps_fragments(plan, host))
+            count = proposal->is_rescue ? count + 1 : 1;
     }
-    for (unsigned i = 0; i < notes.count; i++)
-        admin_warn(admin, "warning: %s", notes.texts[i]);
+    const double share = count / (double)u64_max(host->membership_count - host->map_count, 1);
+    problems_check_copies(is_allowed ? &notes : problems, host, share, is_allowed);
+    if (notes.count > 0)
+        admin_warn(admin, "warning: %s", notes.texts[0]);
+}
+
+static unsigned count_slots(const struct shards *shards, const struct pool *pool, const struct host_asked *host)
+{
+    unsigned count = 0;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        count += shard->pool == pool && shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
+    return count;
+}
+
+/* Lower the limits of the plans to what this host has room for. */
+static void pace_copies(const struct shards *shards, struct proposal *proposal, const struct host_asked *host)
+{
+    const struct host_status *status = &host->status;
+    const uint8_t percent =
+        copies_moving_percent(copy_bytes_of(status), status->used_bytes.value, status->free_bytes.value);
+    const struct pool *counted = NULL;
+    unsigned count_max = 0;
+    for (struct plan *plan = proposal->plans; percent > 0 && plan < proposal->plans + proposal->plan_count; plan++) {
+        const struct pool *pool = shards_find(shards, plan->base.shard)->pool;
+        if (pool != counted)
+            count_max = copies_moving_count_max(percent, count_slots(shards, pool, host));
+        counted = pool;
+        if (keeps_fragments(plan, host) && (plan->moving_count_max == 0 || count_max < plan->moving_count_max))
+            plan->moving_count_max = count_max;
+    }
 }
 
 /* A host before 0.2.0 would refuse to join at its limit, perhaps after the change is made in some shards. */
@@ -663,8 +703,12 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     proposal->host_count = host_count;
     if (!error && !proposal->is_rescue)
         warn_of_restore(admin, proposal);
-    if (!error && !proposal->is_of_map && problems->count == 0)
-        warn_of_copies(admin, proposal);
+    const bool checks_copies = !error && !proposal->is_of_map && problems->count == 0;
+    for (unsigned i = 0; i < host_count && checks_copies; i++) {
+        check_copies(admin, proposal, &hosts[i], problems);
+        if (!proposal->is_rescue)
+            pace_copies(shards, proposal, &hosts[i]);
+    }
     allow_unref(list);
     return admin_fail(admin, error);
 }

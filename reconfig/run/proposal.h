@@ -73,8 +73,8 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
                              struct config_id cluster);
 /** Check that a host has reported that it knows the code ec. */
 void problems_check_ec(struct problems *problems, const struct host_asked *host);
-/** Advise if a host that keeps its fragments in so many moving shards has far too little room to copy their records. */
-void problems_note_copies(struct problems *notes, const struct host_asked *host, unsigned shard_count);
+/** Check that copies of this `share` of its records do not take a host far beyond its room. */
+void problems_check_copies(struct problems *problems, const struct host_asked *host, double share, bool is_allowed);
 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \

@@ -477,6 +477,17 @@ static unsigned count_at_once(const struct runs *runs)
     return ended_count >= RUNS_AT_ONCE && bytes < ended_count * SMALL_RUN_BYTES_MAX ? SMALL_RUNS_AT_ONCE : RUNS_AT_ONCE;
 }
 
+/* Whether a full member has to end the copies of earlier shards first. A run that stands still is given up in time. */
+static bool waits_for_room(const struct runs *runs, const struct run *next)
+{
+    if (!next->plan || next->plan->moving_count_max == 0)
+        return false;
+    unsigned count = 0;
+    for (const struct run *run = runs->at; run < next; run++)
+        count += run->state == RUN_UNDER_WAY && run->shard->pool == next->shard->pool;
+    return count >= next->plan->moving_count_max;
+}
+
 void runs_run(struct runs *runs)
 {
     unsigned begun_count = 0;
@@ -493,7 +504,8 @@ void runs_run(struct runs *runs)
         if (is_paused && active_count == 0 && begun_count < runs->count)
             interrupt(runs, begun_count);
         const unsigned active_max = count_at_once(runs);
-        while (active_count < active_max && begun_count < runs->count && !runs->was_interrupted && !is_paused) {
+        while (active_count < active_max && begun_count < runs->count && !runs->was_interrupted && !is_paused &&
+               !waits_for_room(runs, &runs->at[begun_count])) {
             struct run *run = &runs->at[begun_count++];
             begin_run(runs, run);
             active_count += run->state == RUN_UNDER_WAY;

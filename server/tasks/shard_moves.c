@@ -3,6 +3,7 @@
 #include "client/placement/map_edit.h"
 #include "core/backoff.h"
 #include "core/check.h"
+#include "core/copies.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/plant.h"
@@ -56,6 +57,7 @@ struct shard_work {
     struct voters renewed;               /* and with another one */
     uint8_t positions[MEMBER_COUNT_MAX]; /* of both, in the map */
     struct voters receivers;             /* the wanted members that need new fragments */
+    struct voters keepers;               /* the other wanted members */
 };
 
 static bool is_moving(const struct shard_work *work)
@@ -117,6 +119,7 @@ static enum shard_state take_config(const struct map *map, struct shard_work *wo
         if (!is_renewed && place && code_same_fragment(current.code, i, code, (unsigned)(place - work->wanted)))
             voters_remove(&work->receivers, (unsigned)(place - work->wanted));
     }
+    work->keepers = voters_minus(voters_all(code.n), work->receivers);
     /* Without new fragments, all members have the same work. */
     if (work->receivers.bits == 0)
         work->receivers = voters_all(code.n);
@@ -230,6 +233,7 @@ static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t
     const struct map_host *listed = &moves->map->hosts[position];
     host->id = 0;
     host->state = shard_moves_state(&listed->id, listed->incarnation, done);
+    host->moving_percent = done->hello.moving_percent;
     host->has_map |= done->fence <= FENCE_WAITING && done->hello.copy_serial >= moves->map->serial;
     host->due_ns = now_ns + (host->state == MEMBER_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
 }
@@ -302,6 +306,12 @@ static void add_load(struct shard_moves *moves, const struct shard_work *work)
         moves->hosts[work->wanted[i]].received_count += voters_has(work->receivers, i);
 }
 
+static void add_copies(struct shard_moves *moves, const struct shard_work *work)
+{
+    for (unsigned i = 0; i < work->pool->code.n; i++)
+        moves->hosts[work->wanted[i]].copied_count += voters_has(work->keepers, i);
+}
+
 static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                   enum reconfigure_goal goal)
 {
@@ -339,8 +349,10 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
     work->is_running = true;
     if (goal != RECONFIGURE_LOOK)
         work->failure[0] = 0;
-    if (goal == RECONFIGURE_CHANGE)
+    if (goal == RECONFIGURE_CHANGE) {
         add_load(moves, work);
+        add_copies(moves, work);
+    }
 }
 
 /* Try again later. `why` is "" if the failure is no news to an admin. */
@@ -412,6 +424,8 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
         const uint64_t bytes_max =
             host->received_count < RECEIVED_COUNT_MAX ? RECEIVED_BYTES_MAX : RECEIVED_BYTES_SMALL;
         has_room &= !voters_has(work->receivers, i) || host->received_count * moves->slot_bytes < bytes_max;
+        has_room &= !voters_has(work->keepers, i) ||
+                    host->copied_count < copies_moving_count_max(host->moving_percent, host->slot_count);
     }
     if (has_room)
         begin(moves, client, now_ns, work, RECONFIGURE_CHANGE);
@@ -469,6 +483,20 @@ static unsigned take_stock(struct shard_moves *moves)
     return states;
 }
 
+/* Count each host's shards in a pool, and those that it copies. One that cannot end must not hold up the others. */
+static void count_copies(struct shard_moves *moves, const struct pool *pool)
+{
+    for (unsigned i = 0; i < moves->map->host_count; i++)
+        moves->hosts[i].slot_count = moves->hosts[i].copied_count = 0;
+    for (unsigned i = 0; i < pool->shard_count; i++) {
+        const struct shard_work *work = shard_table_find(&moves->shards, pool->shard_first + i);
+        for (unsigned member = 0; member < pool->code.n; member++)
+            moves->hosts[work->wanted[member]].slot_count++;
+        if (is_moving(work) && !work->is_stuck && !work->failure[0] && has_sources(moves, work))
+            add_copies(moves, work);
+    }
+}
+
 /* Returns whether the shard is held up. */
 static bool step_shard(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                        bool may_change)
@@ -507,6 +535,8 @@ void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t
     for (unsigned pass = 0; pass < 2; pass++)
         for (uint32_t i = 0; i < moves->shards.count; i++) {
             struct shard_work *work = moves->shards.entries[i].slot;
+            if (has_changes && work->shard == work->pool->shard_first)
+                count_copies(moves, work->pool);
             if (work->state != SHARD_DONE && work->goes_first == (pass == 0))
                 moves->status.waiting_count += step_shard(moves, client, now_ns, work, has_changes && is_surveyed);
         }

@@ -43,6 +43,9 @@ struct shard_moves {
         uint64_t id; /* of the running greeting; 0: none */
         uint64_t due_ns;
         unsigned received_count; /* shards that it receives at present */
+        uint8_t moving_percent;  /* as in its HELLO */
+        unsigned slot_count;     /* in the pool that the step has reached */
+        unsigned copied_count;   /* of these, those whose records it copies at present */
     } hosts[HOST_COUNT_MAX];
     unsigned run_counts[2]; /* by `is_change` */
     struct shard_run {

@@ -1,5 +1,6 @@
 """Handoffs outlast a change beside a full host, or are counted and restored (docs/internals/protocol.md)."""
 
+import concurrent.futures
 import json
 import re
 import unittest
@@ -70,11 +71,39 @@ class BesideAFullHost(unittest.TestCase):
         self.assertEqual(self.shown("s2")["status"]["scrub"]["damaged"], 1)
         self.assert_readable_without("s4")
 
-    def test_a_plan_names_the_host_that_has_no_room_to_copy_its_small_values(self):
+    def test_a_change_is_refused_if_a_host_has_no_room_to_copy_the_small_values_of_one_shard(self):
         self.start({"s1": 2, "s2": 64, "s3": 64}, count=1000, size=3000, transactional=True)
-        for words in ("plan", "delta", 4), ("plan", "pool", "set", "default", "--code", "rs:3,2", "--force"):
-            result = must(self.cluster.reconfig(*words))
-            self.assertEqual(re.findall(rb"(\w+) keeps two copies", result.stdout + result.stderr), [b"s1"])
+        self.assertIn(b"s1 keeps two copies", must(self.cluster.reconfig("plan", "compact")).stderr)
+        for has_map in False, True:
+            if has_map:
+                must(self.cluster.reconfig("auto-rebuild", "1h"))
+            for command, code in (("apply", "delta", 4), REFUSED), (("plan", "delta", 4, "--force"), 0):
+                result = self.cluster.reconfig(*command)
+                self.assertEqual(result.returncode, code, result.stderr)
+                self.assertEqual(re.findall(rb"(\w+) keeps two copies", result.stdout + result.stderr), [b"s1"])
+        must(self.cluster.reconfig("plan", "compact"))
+
+    def peak_bytes(self, host, *command):
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            change, peak = threads.submit(self.cluster.reconfig, *command), 0
+            while not change.done():
+                peak = max(peak, self.shown(host)["status"]["store"]["used_bytes"])
+        must(change.result())
+        return peak
+
+    def test_a_full_member_with_small_values_stays_near_its_quota_during_a_change(self):
+        self.start({"s1": 64, "s2": 64, "s3": 64}, count=3000, size=3000, transactional=True, shards=16)
+        self.hosts["s1"].stop()  # After a checkpoint, the space in use is exact.
+        self.hosts["s1"].start()
+        wait_until(lambda: self.cluster.reconfig("status").returncode == 0, 30, "s1 serves")
+        quota_mib = self.shown("s1")["status"]["store"]["used_bytes"] // MIB
+        self.set_quota("s1", quota_mib)
+        with self.subTest("without a map"):
+            self.assertLess(self.peak_bytes("s1", "apply", "delta", 4), 1.45 * quota_mib * MIB)
+        must(self.cluster.reconfig("auto-rebuild", "1h"))
+        with self.subTest("with a map"):
+            self.assertLess(self.peak_bytes("s1", "apply", "delta", 5), 1.45 * quota_mib * MIB)
+        self.assert_readable_without("s2")
 
     def test_hollow_handoffs_lower_the_tolerance_until_they_are_filled(self):
         self.start({"s1": 64, "s2": 64, "s3": 64})
