@@ -7,6 +7,7 @@
 #include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/experiment/manifest.h"
+#include "lab/load/bench_report.h"
 #include "lab/program.h"
 #include "lab/report/report.h"
 
@@ -86,6 +87,9 @@ static void tell_latencies(const struct finished_trial *finished)
                     columns_op(finished->trial, kind).text,
                     units_print_duration(histogram_quantile(latency_ns, 50000), p50),
                     units_print_duration(histogram_quantile(latency_ns, 99000), p99));
+        const struct outcome_counts counts = bench_outcomes(&finished->measurement->kinds[kind]);
+        if (counts.failed + counts.unknown > 0)
+            fprintf(stderr, " (%" PRIu64 " failed)", counts.failed + counts.unknown);
     }
 }
 

@@ -176,7 +176,8 @@ class Plots(WithRuns):
 
     def test_hosts_down_plots_stored_bytes_names_the_operations_and_keeps_lines_off_the_frame(self):
         run = self.dir / "hosts-down"
-        harness.must(lab("exp", "run", "hosts-down", "-q", "-o", run, "--set", "workload.run=1s"))
+        said = harness.must(lab("exp", "run", "hosts-down", "-o", run, "--set", "workload.run=1s")).stderr
+        self.assertRegex(said, rb"events = 3; (\d+) reads, [^;]* \(\1 failed\)")
         pictures = {path.name: path.read_bytes() for path in sorted(run.glob("plots/*.svg"))}
         self.enterContext(unittest.mock.patch.dict(self.pictures, pictures))
         labels = "fragments at rest", "median latency of writes", "median latency of reads", "successful writes"
