@@ -20,12 +20,11 @@ class Upgrade(WithMap, unittest.TestCase):
             load = harness.Load(cluster, ["--keys", 20, "--value", "100..64KiB"], 1,
                                 bin_dirs=(self.old, harness.BIN_DIR))
             for delta, (host, admin) in enumerate(zip(cluster.ids, (new, old, new)), 4):
-                self.assertRegex(new.reconfig("status").stdout, rb"not yet upgraded to release [0-9.]+: .*s3\n")
                 self.replace_hosts(cluster, [load], [host], harness.BIN_DIR)
                 harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, f"{host} has caught up")
                 must(admin.reconfig("apply", "delta", delta))
+                self.assertEqual(b"not yet upgraded" in new.reconfig("status").stdout, host != "s3")
             load.end()
-            self.assertNotIn(b"upgraded", new.reconfig("status").stdout)
 
     def test_a_backup_folder_of_the_old_release_is_continued_and_restored(self):
         folder = self.installed.dir / "nights"
