@@ -282,7 +282,8 @@ endforeach()
 
 # The longest ones begin first, when nothing else has to wait for them.
 set_tests_properties(cluster.auto_rebuild cluster.upgrade cluster.watch PROPERTIES COST 60)
-set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice cluster.backup PROPERTIES COST 50)
+set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice cluster.backup cluster.s3_clients
+                     cluster.s3_connections cluster.s3_faults PROPERTIES COST 50)
 # Unless the compiler's cache has the release, most of the time is for building that, beside other tests.
 set_property(TEST cluster.upgrade cluster.upgrade.long APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
 

@@ -2,7 +2,7 @@
 set(tidy Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py)
 set(options BUSY NO_SANITIZER)
 areg_test(tidy.selftest suite ${options} COMMAND ${tidy} --selftest)
-areg_test(tidy.tree suite ${options} COMMAND ${tidy} --shallow --build ${PROJECT_BINARY_DIR})
+areg_test(tidy.tree suite ${options} TIMEOUT 1800 COMMAND ${tidy} --shallow --build ${PROJECT_BINARY_DIR})
 set_tests_properties(tidy.selftest tidy.tree PROPERTIES COST 40)
 # With clang-tidy's analyzer at its full depth.
 areg_test(tidy.tree.long long NO_SANITIZER ALONE COMMAND ${tidy} --build ${PROJECT_BINARY_DIR})

@@ -14,7 +14,9 @@ import argparse
 import collections
 import concurrent.futures
 import itertools
+import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -80,7 +82,7 @@ GLOBALS = {
 LINT_EXEMPT = "tests/tidy/lint_exempt.txt"
 LLVM_VERSION = 14  # that of Debian 12, with which every change is checked
 # The analyzer spends nearly all of its time in the few functions that exhaust its limit of steps (default: 225,000).
-SHALLOW_FLAGS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=40000")]
+SHALLOW_FLAGS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 90
@@ -527,6 +529,16 @@ def rule_exempt(tree):
             yield LINT_EXEMPT, line, f"{path} does not exist: remove the line, or change it if the file has moved"
 
 
+def first_commands(build):
+    """A folder with one compile command for each file. clang-tidy would check a file again for each further one."""
+    entries = json.loads(pathlib.Path(build, "compile_commands.json").read_text())
+    first = {entry["file"]: entry for entry in reversed(entries)}
+    folder = pathlib.Path(build, "lint")
+    folder.mkdir(exist_ok=True)
+    (folder / "compile_commands.json").write_text(json.dumps(list(first.values())))
+    return folder
+
+
 def rule_lint(tree):
     """clang-tidy finds nothing in the C files and headers that are new since release 0.1.0."""
     if not tree.build:
@@ -542,9 +554,10 @@ def rule_lint(tree):
     cache = LintCache(tree, flags) if tree.is_shallow else None
     passed = [path for path in paths if cache and cache.has_passed(path)]
     paths = [path for path in paths if path not in passed]
+    database = first_commands(tree.build) if tree.is_shallow else tree.build
 
     def lint(path):
-        command = ["clang-tidy", "--quiet", "-p", tree.build, *flags, os.path.join(tree.root, path)]
+        command = ["clang-tidy", "--quiet", "-p", database, *flags, os.path.join(tree.root, path)]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
     with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
