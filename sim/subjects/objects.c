@@ -4,6 +4,7 @@
 #include "core/key.h"
 #include "core/lineage.h"
 #include "sim/inside.h"
+#include "sim/subjects/cipher.h"
 
 #include <inttypes.h>
 
@@ -72,49 +73,6 @@ static struct work *work_of(const struct sim_call *call)
 static uint8_t byte_of(uint32_t stream, uint64_t offset)
 {
     return (uint8_t)random_next(&(struct random_source){(uint64_t)stream << 32 | offset});
-}
-
-/* ---------------------------------------------------------------- a cipher that binds a value to its key */
-
-static struct slice scramble(struct slice key, struct slice from, size_t head_bytes)
-{
-    struct random_source pad = {key_hash(key)};
-    struct buffer *to = buffer_create(head_bytes + from.bytes);
-    CHECK(to != NULL);
-    memcpy(buffer_at(to), (char[AREG_ENCRYPTION_BYTES]){"aregenc"}, head_bytes);
-    for (size_t i = 0; i < from.bytes; i++)
-        buffer_at(to)[head_bytes + i] = from.at[i] ^ (uint8_t)random_next(&pad);
-    return slice_of(to, 0, head_bytes + from.bytes);
-}
-
-static enum areg_error seal(void *arg, struct slice key, struct slice plain, struct slice *stored, char detail[256])
-{
-    (void)arg;
-    detail[0] = 0;
-    *stored = scramble(key, plain, AREG_ENCRYPTION_BYTES);
-    return AREG_OK;
-}
-
-static enum areg_error reveal(void *arg, struct slice key, struct slice stored, struct slice *plain, char detail[256])
-{
-    (void)arg;
-    detail[0] = 0;
-    if (stored.bytes <= AREG_ENCRYPTION_BYTES)
-        return AREG_ECORRUPT;
-    *plain = scramble(key, slice_borrow(stored.at + AREG_ENCRYPTION_BYTES, stored.bytes - AREG_ENCRYPTION_BYTES), 0);
-    return AREG_OK;
-}
-
-static void open_pieces(void *arg, struct slice key, struct client_done *done)
-{
-    struct slice stored;
-    CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &stored) == AREG_OK);
-    while (done->piece_count > 0)
-        slice_unref(&done->pieces[--done->piece_count]);
-    done->error = reveal(arg, key, stored, &done->pieces[0], done->detail);
-    done->piece_count = !done->error;
-    done->value_bytes = (uint32_t)done->pieces[0].bytes;
-    slice_unref(&stored);
 }
 
 /* ---------------------------------------------------------------- choosing calls */
@@ -342,7 +300,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         .kind = kind, .key = work->name, .object = &work->options, .upload = &work->upload.id};
     options->object = sim->objects->settings;
     options->timeout_ms = call->is_final ? AREG_FOREVER : TIMEOUT_MS;
-    options->cipher = (struct value_cipher){seal, reveal, open_pieces, objects->is_encrypted ? objects : NULL, NULL};
+    options->cipher = sim_cipher(objects->is_encrypted ? objects : NULL);
     sim->objects->running[call->client_index] = 0;
     if (kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_UPLOAD_PART) {
         request->position = draw_scale(sim, 1, OBJECT_PART_COUNT);
