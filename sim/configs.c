@@ -157,7 +157,8 @@ bool sequence_has_forgotten(const struct sim *sim, uint32_t number, unsigned mem
 {
     const struct sim_config *config = sim->configs[number];
     const struct sim_host *host = &sim->hosts[config->hosts[member_index]];
-    const uint64_t incarnation = config->config.members[member_index].incarnation;
+    const uint64_t named = config->config.members[member_index].incarnation;
+    const uint64_t incarnation = named ? named : config->founders[member_index];
     return host->is_lost ||
            host->incarnation != (incarnation ? incarnation : host_first_incarnation(config->hosts[member_index]));
 }

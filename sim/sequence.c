@@ -4,6 +4,7 @@
  * decided once a quorum has accepted it, and finalized once a host has recorded that.
  */
 #include "core/compaction.h"
+#include "server/replica/registration.h"
 #include "sim/inside.h"
 #include "sim/study/layout.h"
 
@@ -641,7 +642,10 @@ void sequence_rewind(struct sim *sim)
 
 /* ---------------------------------------------------------------- replies */
 
-/* A host that lost its disk must not answer as its old incarnation (docs/internals/protocol.md, "Who may answer"). */
+/*
+ * A host that lost its disk must not answer as its old incarnation (docs/internals/protocol.md, "Who may answer"). If
+ * the old one has neither registered nor served in genesis, nothing is forgotten, and the new one may register instead.
+ */
 static void watch_memory(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);
@@ -649,9 +653,15 @@ static void watch_memory(struct sim *sim, uint32_t host_index, const struct requ
     const bool is_of_members = message_has_key(request->kind) || request->kind == MESSAGE_LIST_KEYS ||
                                request->kind == MESSAGE_READ_CONFIG || request->kind == MESSAGE_PREPARE ||
                                request->kind == MESSAGE_ACCEPT || request->kind == MESSAGE_TRANSFER;
-    if (is_of_members && member_index >= 0 && sequence_has_forgotten(sim, number, (unsigned)member_index))
+    const bool registers = request->kind == MESSAGE_REGISTERED && !registration_is_refusal(request);
+    if (member_index < 0 || !(is_of_members || registers))
+        return;
+    uint64_t *founder = &sim->configs[number]->founders[member_index];
+    if (is_of_members && sequence_has_forgotten(sim, number, (unsigned)member_index))
         broken(sim, "amnesia", "host %s serves %s after losing its disk", host_name(sim, host_index),
                sequence_describe(sim, number).text);
+    else if (number < sim->cluster.shard_count && *founder == 0)
+        *founder = sim->hosts[host_index].incarnation;
 }
 
 uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *txn, const struct request *request,
@@ -659,7 +669,7 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
 {
     uint32_t slot;
     struct link link;
-    if (sim->hosts[host_index].incarnation != host_first_incarnation(host_index) && reply->status == REPLY_OK)
+    if (reply->status == REPLY_OK)
         watch_memory(sim, host_index, request);
     if (sim->config_count == sim->cluster.shard_count && reply->next.status == LINK_NONE)
         return CONFIG_NONE;

@@ -49,6 +49,8 @@ struct sim_config {
     struct votes *votes;
     uint32_t votes_count;
     size_t votes_room;
+    /* Of genesis: each member's first incarnation that has registered or served; 0: none has. */
+    uint64_t founders[MEMBER_COUNT_MAX];
     struct tag chosen_versions[]; /* by the key's place; see decisions_chosen() */
 };
 

@@ -71,6 +71,8 @@ void calm_init(struct calm *calm, const struct calm_options *options)
     for (uint32_t i = 0; i < calm->sim->host_count; i++) {
         calm->sim->hosts[i].disk_min_ns = calm->sim->hosts[i].disk_max_ns = 0;
         store_set_quota(calm->sim->hosts[i].store, options->quota_bytes, 0);
+        if (i < 32 && options->down_hosts >> i & 1)
+            calm_crash_host(calm, i);
     }
     calm_idle(calm, SECOND);
 }

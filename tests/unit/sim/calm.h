@@ -51,6 +51,7 @@ struct calm_options {
     bool has_links;        /* with flow control and pings; then no message can be held */
     uint64_t delay_min_ns; /* message delay; default: 100 us */
     uint64_t delay_max_ns; /* 0: constant */
+    uint32_t down_hosts;   /* bitmap: these crash before their first message */
     uint64_t quota_bytes;  /* of each host's disk; 0: none */
 };
 

@@ -481,6 +481,57 @@ static void who_has_lost_its_disk_and_answers_breaks_amnesia(void **state)
     }
 }
 
+/* s1 is down, and gets an empty disk. */
+static void renew_s1(struct calm *calm)
+{
+    calm->sim->hosts[0].is_lost = true;
+    host_renew(calm->sim, 0);
+    calm_idle(calm, 3 * SECOND);
+}
+
+static enum areg_error outcome_of(struct calm *calm, enum client_op_kind kind)
+{
+    return calm_await(calm, calm_begin_within(calm, 0, kind, 0, 100, SECOND))->error;
+}
+
+static void a_new_disk_serves_genesis_if_the_lost_one_never_registered(void **state)
+{
+    (void)state;
+    static struct calm calm;
+    calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .reconfigurer_count = 1, .down_hosts = 1});
+    calm_idle(&calm, 3 * SECOND);
+    assert_int_equal(outcome_of(&calm, CLIENT_PUT), AREG_OK);
+    renew_s1(&calm);
+    calm_crash_host(&calm, 1);
+    assert_int_equal(outcome_of(&calm, CLIENT_GET), AREG_OK);
+    assert_string_equal(calm.report.broken, "");
+
+    /* This disk has served, so the next one must not. */
+    calm_crash_host(&calm, 0);
+    renew_s1(&calm);
+    assert_true(sequence_has_forgotten(calm.sim, 0, 0));
+    assert_int_equal(outcome_of(&calm, CLIENT_GET), AREG_EUNAVAIL);
+    calm_fini(&calm);
+}
+
+static void who_registers_in_place_of_a_disk_that_served_breaks_amnesia(void **state)
+{
+    (void)state;
+    static struct hands hands;
+    begin(&hands);
+    struct sim *sim = hands.calm.sim;
+    calm_crash_host(&hands.calm, 0);
+    renew_s1(&hands.calm);
+    struct store_txn *txn = open_disk(&hands, 0);
+    struct request request = {.kind = MESSAGE_REGISTERED, .config = genesis_id(&hands)};
+    watch_answer(sim, 0, txn, &request, &(struct reply){.kind = request.kind});
+    assert_false(sim->is_broken);
+    request.kind = MESSAGE_GET_TAG;
+    watch_answer(sim, 0, txn, &request, &(struct reply){.kind = request.kind});
+    store_abort(txn);
+    end(&hands, "amnesia");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -498,6 +549,8 @@ int main(void)
         cmocka_unit_test(what_is_told_and_not_in_the_sequence_breaks_I3),
         cmocka_unit_test(who_answers_for_what_is_retired_breaks_I10),
         cmocka_unit_test(who_has_lost_its_disk_and_answers_breaks_amnesia),
+        cmocka_unit_test(a_new_disk_serves_genesis_if_the_lost_one_never_registered),
+        cmocka_unit_test(who_registers_in_place_of_a_disk_that_served_breaks_amnesia),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
