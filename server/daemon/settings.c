@@ -483,7 +483,7 @@ static enum areg_error validate_security(const struct settings *settings, char w
     return AREG_OK;
 }
 
-/* Whoever sets such a variable wants a closed cluster. The entry point of the image leaves an empty one as it is. */
+/* Such a variable is meant to close the cluster. The entry point of the image leaves an empty one as it is. */
 static enum areg_error validate_text_variable(const struct settings *settings, enum setting_id id,
                                               char why[CONF_WHY_BYTES])
 {

@@ -211,8 +211,8 @@ static enum exit_code refuse(struct job *job)
     static const char *const remedies[] = {
         [GUARD_HALF_RESTORED] =
             "Repeat that command; or, to keep the data as it is, run: areg-reconfig restore --abandon",
-        [GUARD_FOREIGN] = "To fill a new cluster from this folder, use \"areg-reconfig restore\". To let its backups "
-                          "replace the folder's, run once with --force",
+        [GUARD_FOREIGN] = ("To fill a new cluster from this folder, use \"areg-reconfig restore\". To let its backups "
+                           "replace the folder's, run once with --force"),
         [GUARD_LOSS] = "If that is intended, run once with --force",
     };
     char path[PATH_MAX];
