@@ -12,7 +12,7 @@
 # A test with real processes waits for most of its time. So each core has three slots, and a test takes one of them.
 
 # areg_test(NAME TIER [OPTION...] COMMAND ...)
-#   ALONE                it keeps all cores busy, so no other test runs beside it
+#   ALONE                no other test runs beside it: it keeps all cores busy, or counts requests that delays repeat
 #   BUSY                 it keeps a core busy, so it takes three slots; so does every long test
 #   NO_SANITIZER         the presets with sanitizers leave it out
 #   LONG_WITH_SANITIZER  in those presets, its tier is long
