@@ -111,7 +111,7 @@ cluster_test(scripts suite)
 # coordination/
 cluster_test(coordination smoke BUSY NO_SANITIZER)
 cluster_more(coordination long ALONE BUILD release ENVIRONMENT AREG_TEST_ROUNDS=100)
-cluster_test(expiry smoke BUSY NO_SANITIZER)
+cluster_test(expiry smoke NO_SANITIZER)
 cluster_more(expiry long ALONE ENVIRONMENT AREG_TEST_SLOW=1 CASE Election)
 cluster_test(lease_signals suite)
 cluster_test(log smoke)
@@ -119,7 +119,7 @@ cluster_test(long_queues suite BUSY NO_SANITIZER)
 cluster_more(long_queues long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(many_leases suite NO_SANITIZER)
 cluster_more(many_leases long ALONE BUILD release ENVIRONMENT AREG_TEST_SECONDS=60)
-cluster_test(timers suite BUSY NO_SANITIZER)
+cluster_test(timers suite NO_SANITIZER)
 cluster_more(timers long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(watch smoke NO_SANITIZER)
 cluster_more(watch long ENVIRONMENT AREG_TEST_SLOW=1)
@@ -281,7 +281,8 @@ foreach(script ${unlisted})
 endforeach()
 
 # The longest ones begin first, when nothing else has to wait for them.
-set_tests_properties(cluster.auto_rebuild cluster.upgrade cluster.watch PROPERTIES COST 60)
+set_tests_properties(cluster.auto_rebuild cluster.expiry cluster.rescue cluster.upgrade cluster.watch
+                     PROPERTIES COST 60)
 set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice cluster.backup cluster.s3_clients
                      cluster.s3_connections cluster.s3_faults PROPERTIES COST 50)
 # Unless the compiler's cache has the release, most of the time is for building that, beside other tests.

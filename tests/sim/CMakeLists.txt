@@ -6,7 +6,7 @@ if(AREG_SANITIZE)
     # Even a short run outlasts the time of its mode, so a second job would only double the work.
     areg_test(sim.campaign quick BUSY COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10 --jobs 1 --ops 100)
 else()
-    areg_test(sim.campaign quick ALONE COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
+    areg_test(sim.campaign quick BUSY COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
 endif()
 areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_SLOW_MODES=1
           COMMAND ${campaign} ${release_lab} 3600)
