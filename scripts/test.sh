@@ -186,10 +186,20 @@ prepare_logs() {
     [[ $mode != full ]] || echo "$commit" >"$logs/unfinished"
 }
 
+# setup_and_build FLAG...: installing leaves the cores idle, so build meanwhile. run_labeled reports a failed build.
+setup_and_build() {
+    local preset
+    scripts/setup.sh || return 1
+    # Unlike a background job, both sides of a pipe end at Ctrl-C.
+    scripts/setup.sh "$@" >&3 | for preset in "${presets[@]}"; do
+        scripts/build.sh "$preset" ${targets[$preset]-} 2>/dev/null || true
+    done
+} 3>&1
+
 case $mode in
 default | quick) scripts/setup.sh ;;
-all | secure) scripts/setup.sh --checks --tests ;;
-full | soak) scripts/setup.sh --checks --tests --full ;;
+all | secure) setup_and_build --checks --tests ;;
+full | soak) setup_and_build --checks --tests --full ;;
 esac || exit 1
 
 prepare_logs
