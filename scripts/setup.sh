@@ -26,7 +26,7 @@ packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "
 add_test_packages() {
     packages+=(chromium fonts-dejavu-core git libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
-    packages+=(awscli openssl python3-boto3 rclone restic s3cmd)
+    packages+=(awscli curl openssl python3-boto3 rclone restic s3cmd)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
