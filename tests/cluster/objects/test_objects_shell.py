@@ -66,8 +66,8 @@ class Shell(unittest.TestCase):
         process.stdin.flush()
 
     def total(self, group: str, name: str) -> int:
-        hosts = json.loads(self.cluster.reconfig("status", "--json").stdout)["hosts"]
-        return sum(host["status"][group][name] for host in hosts)
+        """By a ping, because areg-reconfig status reads registers itself."""
+        return sum(host["status"][group][name] for host in self.cluster.status().values())
 
     def assert_holds(self, name: str, data: bytes) -> None:
         self.assertTrue(self.areg("get", name) == data, f"{name} has other data")
