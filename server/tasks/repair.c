@@ -112,7 +112,8 @@ void repair_done(struct repair *repair, const struct client_done *done)
     if (repair->step == REPAIR_SUCCESSOR) {
         const bool is_there = done->error == AREG_OK && !tag_is_zero(done->entry.tag) &&
                               tag_compare(done->entry.tag, repair->mend.entry.tag) >= 0;
-        end(repair, is_there ? LACK_NOTHING : LACK_LOST);
+        /* Until the value is complete there, it still depends on the fragments here. */
+        end(repair, !is_there ? LACK_LOST : done->is_complete ? LACK_NOTHING : repair->lack);
         return;
     }
     if (done->error == AREG_ECORRUPT) {
@@ -321,6 +322,9 @@ static void choose_step(struct repair *repair, struct store_txn *txn, const stru
 static void look_in_successor(struct repair *repair, struct store_txn *txn)
 {
     struct link link;
+    struct stored_register held;
+    const bool has_record = store_register_get(txn, repair->post->slot, repair->key, &held) == AREG_OK;
+    repair->lack = has_record && register_marked(&held) ? LACK_DAMAGED : LACK_NOTHING;
     if (store_link_get(txn, repair->post->slot, &link) == AREG_OK && link.status == LINK_PENDING)
         repair->successor = slice_copy(link.descriptor);
     if (repair->successor.owner)
