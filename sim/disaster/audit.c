@@ -63,6 +63,21 @@ static void read_member(struct sim *sim, struct audited_value *value, uint32_t n
     }
 }
 
+/*
+ * If a change ends during `status`, early reports precede the value's move, and late ones follow the removal of its old
+ * fragments. The disks never were in that state, so the present one counts, too.
+ */
+static void read_moved_values(struct audit *audit)
+{
+    for (struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++) {
+        if (value->sequence->base <= value->base || value->sequence->is_dropped)
+            continue;
+        const uint32_t number = value->sequence->numbers[value->sequence->base];
+        for (unsigned i = 0; i < audit->sim->configs[number]->config.member_count; i++)
+            read_member(audit->sim, value, number, i);
+    }
+}
+
 static void read_disk(struct audit *audit, uint32_t host_index)
 {
     for (struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++) {
@@ -257,6 +272,7 @@ static struct audit_result check_status(struct audit *audit)
     const struct cluster_view *view = &audit->status.view;
     struct audit_result result = {.tolerance = MEMBER_COUNT_MAX};
     int largest = 0;
+    read_moved_values(audit);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &sim->hosts[i].id);
         if (!host || !host->is_up || !host_set_has(&audit->reporters, i))
