@@ -4,6 +4,8 @@
 #include "codec/codec.h"
 #include "core/minmax.h"
 
+#include <string.h>
+
 /* A member that holds no values stores only where they are. */
 enum { RECORD_BYTES = 4096 };
 /* However small its quota is, a host needs room for a whole queue. */
@@ -111,6 +113,21 @@ static struct config_health judge_members(const struct evidence *evidence, const
     return health;
 }
 
+/*
+ * The members that serve at another address than the configuration names, as during a `host move`. Clients look for
+ * them in vain. That does not hold for an address from the setting `moved`.
+ */
+static struct voters find_moved(const struct evidence *evidence, const struct config *config)
+{
+    struct voters moved = {0};
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct host_asked *host = find_serving(evidence, config, i);
+        if (host && !host->new_address && strcmp(host->address, config->members[i].address) != 0)
+            voters_add(&moved, i);
+    }
+    return moved;
+}
+
 /* ---------------------------------------------------------------- the shard */
 
 static int least(int a, int b)
@@ -139,13 +156,16 @@ static struct voters whole_holders(struct code code, struct config_health member
  * write quorum, too. A flawed member counts as failed: the value may be on no more members than its write needed, and
  * the others may not have noticed that yet. Returns whether all members do their part.
  */
-static bool count_config(struct shard_health *health, struct code code, struct config_health members)
+static bool count_config(struct shard_health *health, const struct evidence *evidence, const struct config *config,
+                         struct config_health members)
 {
+    const struct code code = config->code;
+    const struct voters moved = find_moved(evidence, config);
     const struct voters roomy = voters_minus(members.up, members.full);
-    const struct voters doubtful = voters_union(members.cut_off, members.silent);
+    const struct voters doubtful = voters_union(moved, voters_union(members.cut_off, members.silent));
     /* A value counts as lost only until the members that have it return. That report hides the flaw. */
     const struct voters flawed = voters_union(members.flawed, members.losing);
-    const int fragment_spare_count = (int)voters_count(whole_holders(code, members)) - code.k;
+    const int fragment_spare_count = (int)voters_count(voters_minus(whole_holders(code, members), moved)) - code.k;
     health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
     health->read_spare_count =
         least(health->read_spare_count, count_spare(code, members.up, voters_union(doubtful, flawed)));
@@ -153,7 +173,7 @@ static bool count_config(struct shard_health *health, struct code code, struct c
     health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
     return voters_count(voters_minus(roomy, voters_union(members.cut_off, members.lacking))) == code.n &&
-           !members.restored.bits;
+           !members.restored.bits && !moved.bits;
 }
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
@@ -221,12 +241,12 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     health.current = judge_members(&evidence, &shard->current);
     if (shard->has_pending)
         health.current.full = (struct voters){0}; /* New values go to the pending configuration only. */
-    bool is_whole = count_config(&health, shard->current.code, health.current);
+    bool is_whole = count_config(&health, &evidence, &shard->current, health.current);
     if (shard->has_pending) {
         health.pending = judge_members(&evidence, &shard->pending);
         struct shard_health transfer = health;
-        count_config(&transfer, shard->pending.code, judge_receivers(&evidence, shard, health.pending));
-        is_whole &= count_config(&health, shard->pending.code, health.pending);
+        count_config(&transfer, &evidence, &shard->pending, judge_receivers(&evidence, shard, health.pending));
+        is_whole &= count_config(&health, &evidence, &shard->pending, health.pending);
         const bool is_blocked =
             transfer.write_spare_count < 0 || health.is_split || is_cut_from_source(&evidence, shard);
         health.change = judge_change(&evidence, &shard->pending, is_blocked);

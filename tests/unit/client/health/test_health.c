@@ -88,6 +88,24 @@ static void a_pending_configuration_needs_its_own_quorum_too(void **state)
     assert_int_equal(health_with(&shard, 0x6F), HEALTH_AT_RISK); /* s4, of both */
 }
 
+static void a_member_adds_no_tolerance_while_a_configuration_names_its_old_address(void **state)
+{
+    (void)state;
+    struct shard shard = {
+        .has_current = true, .current = config_of("repl:5", 0), .has_pending = true, .pending = config_of("repl:5", 0)};
+    struct host_asked hosts[HOST_MAX];
+    make_hosts(hosts, 0xFF);
+    snprintf(hosts[1].address, sizeof hosts[1].address, "tcp://127.0.0.1:7601");
+    memcpy(shard.pending.members[1].address, hosts[1].address, sizeof hosts[1].address);
+    const struct shard_health health = shard_health(&shard, hosts, HOST_MAX, NULL, 0);
+    assert_int_equal(health.health, HEALTH_DEGRADED);
+    assert_int_equal(health.read_spare_count, 1);
+    assert_int_equal(health.write_spare_count, 1);
+    shard.current = shard.pending;
+    shard.has_pending = false;
+    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).read_spare_count, 2);
+}
+
 static void strangers_and_hosts_that_lost_their_disks_do_not_count(void **state)
 {
     (void)state;
@@ -421,6 +439,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it),
         cmocka_unit_test(a_pending_configuration_needs_its_own_quorum_too),
+        cmocka_unit_test(a_member_adds_no_tolerance_while_a_configuration_names_its_old_address),
         cmocka_unit_test(strangers_and_hosts_that_lost_their_disks_do_not_count),
         cmocka_unit_test(a_host_that_does_not_know_the_configuration_takes_no_part),
         cmocka_unit_test(hosts_that_are_to_be_stopped_count_as_down_once),
