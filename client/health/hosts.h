@@ -32,6 +32,7 @@ struct host_asked {
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;
     enum direct_wait wait;
+    bool may_be_starting;             /* used by the caller only */
     bool asks_list;                   /* also read its allow-list, if our role allows that */
     const struct allow_list *changes; /* with `asks_list`: send these until its list covers them; may be NULL */
     unsigned probe_count;

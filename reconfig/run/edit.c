@@ -12,6 +12,7 @@
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/preview.h"
 #include "reconfig/run/rescue_advice.h"
+#include "reconfig/run/starting.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +55,6 @@ static enum exit_code complete_newcomer(const struct edit *edit, struct map_host
 /* Newcomers are not taken from the view, where an old host may have the same id. */
 static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
 {
-    struct inquiry *inquiry = edit->admin->inquiry;
     for (unsigned i = 0; i < edit->newcomer_count; i++) {
         struct map_host *host = &edit->newcomers[i];
         *host = edit->named[i];
@@ -63,7 +63,7 @@ static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
             return code;
         asked[i] = host_query(&host->id, host->address, DIRECT_AWAITED);
     }
-    const enum areg_error error = hosts_ask(inquiry, asked, edit->newcomer_count, inquiry_answer_ns(inquiry));
+    const enum areg_error error = starting_ask(edit->admin, asked, edit->newcomer_count);
     hosts_take_facts(asked, error ? 0 : edit->newcomer_count);
     for (unsigned i = 0; i < edit->newcomer_count && !error; i++) {
         struct map_host *host = &edit->newcomers[i];

@@ -7,6 +7,7 @@
 #include "core/minmax.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/map_access.h"
+#include "reconfig/run/starting.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -155,12 +156,40 @@ static enum areg_error await_spares(struct inquiry *inquiry, struct cluster_view
                     : AREG_OK;
 }
 
+static bool has_heard(const struct host_asked *host, const struct host_id *id)
+{
+    struct json_reader reader = status_heard_reader(&host->status);
+    for (struct heard_peer peer; status_next_heard(&reader, &peer);)
+        if (host_id_equal(&peer.id, id))
+            return true;
+    return false;
+}
+
+/* Whether all other hosts have just started, and none has had a reply from this one. */
+static bool is_last_to_start(const struct cluster_view *view, const struct host_asked *host)
+{
+    for (const struct host_asked *other = view->hosts; other < view->hosts + view->host_count; other++)
+        if (other->status.uptime_s.value >= STARTING_S_MAX || has_heard(other, &host->id))
+            return false;
+    return true;
+}
+
+/* A new cluster serves before its last hosts have started, but its first map should use them all. */
+static enum areg_error await_first_start(const struct admin *admin, struct cluster_view *view)
+{
+    for (struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        host->may_be_starting = !host->is_up && host->wait == DIRECT_AWAITED && is_last_to_start(view, host);
+    return starting_await(admin, view->hosts, view->host_count);
+}
+
 /* `*map` is the register's map, or NULL. The hosts' copies may be later: another admin may just have founded it. */
 static enum exit_code survey(struct admin *admin, struct map **map, struct cluster_view *view)
 {
     enum exit_code code = admin_take_view(admin, VIEW_ALL_LIST, view);
     if (!code)
         code = admin_fail(admin, await_spares(admin->inquiry, view));
+    if (!code && *map && !map_is_founded(*map))
+        code = admin_fail(admin, await_first_start(admin, view));
     if (code)
         return code;
     hosts_take_facts(view->hosts, view->host_count);

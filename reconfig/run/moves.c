@@ -4,6 +4,7 @@
 #include "core/compaction.h"
 #include "core/text/append.h"
 #include "reconfig/run/report.h"
+#include "reconfig/run/starting.h"
 #include "reconfig/run/verdict.h"
 
 #include <stdio.h>
@@ -45,7 +46,7 @@ static enum areg_error ask_hosts(const struct admin *admin, const struct moved *
     for (;;) {
         for (unsigned i = 0; i < moved->count; i++)
             hosts[i] = host_query(&moved->hosts[i].id, moved->hosts[i].address, DIRECT_AWAITED);
-        const enum areg_error error = hosts_ask(admin->inquiry, hosts, moved->count, inquiry_answer_ns(admin->inquiry));
+        const enum areg_error error = starting_ask(admin, hosts, moved->count);
         if (error || !find_waiting(hosts, moved->count) || port_now_ns(admin->inquiry->port) >= until_ns ||
             inquiry_is_interrupted(admin->inquiry))
             return error;

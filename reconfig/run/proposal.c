@@ -10,6 +10,7 @@
 #include "reconfig/run/allow_edit.h"
 #include "reconfig/run/moves.h"
 #include "reconfig/run/rescue_advice.h"
+#include "reconfig/run/starting.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -589,6 +590,8 @@ static struct host_asked *list_hosts(const struct proposal *proposal, unsigned *
                 /* Every member of a new configuration must answer. */
                 hosts[*host_count] =
                     host_query(&member->id, member->address, pass == 0 ? DIRECT_AWAITED : DIRECT_USUAL);
+                hosts[*host_count].may_be_starting =
+                    pass == 0 && !proposal->is_of_map && voters_has(proposal->plans[i].coming, j);
                 hosts[(*host_count)++].asks_list = true;
             }
         }
@@ -681,6 +684,8 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     enum areg_error error = hosts && add_probes(proposal, hosts, host_count)
                                 ? hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry))
                                 : AREG_ENOMEM;
+    if (!error)
+        error = starting_await(admin, hosts, host_count);
     if (!error)
         error = hosts_merge_lists(hosts, host_count, &list);
     if (!error) {

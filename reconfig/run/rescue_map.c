@@ -10,6 +10,7 @@
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/rescue_advice.h"
 #include "reconfig/run/settings_access.h"
+#include "reconfig/run/starting.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -143,7 +144,7 @@ static enum exit_code ask_successors(struct rescue_map *rescue, const struct map
                                   ? change->in_address
                                   : client_address_of(inquiry->port->engine, &change->in, map->hosts[known].address);
         *host = host_query(&change->in, address, DIRECT_AWAITED);
-        const enum exit_code code = admin_fail(rescue->admin, hosts_ask(inquiry, host, 1, inquiry_answer_ns(inquiry)));
+        const enum exit_code code = admin_fail(rescue->admin, starting_ask(rescue->admin, host, 1));
         if (code)
             return code;
         if (!host_is_there(host) && !host->denial)

@@ -309,7 +309,7 @@ class Refusals(AdminTest):
         nobody = f"tcp://127.0.0.1:{harness.free_port()}"
         for name in ("s4", "s5") if cluster.is_secure else ():
             self.admin("allow", "add", name, harness.keygen(cluster.dir, name), "--role", "host")
-        result = self.admin("apply", "add", f"s4@{nobody}", "add", f"s5@{nobody[:-1]}", exit_code=4)
+        result = self.admin("apply", "add", f"s4@{nobody}", "add", f"s5@{nobody[:-1]}", "--timeout", 4000, exit_code=4)
         self.assertIn(f"s4 does not answer at {nobody}".encode(), result.stderr)
         self.assertIn(b"nothing was changed", result.stderr)
         result = self.admin("plan", "replace", "s1", f"s4@{nobody}", exit_code=4)

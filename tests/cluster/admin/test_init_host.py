@@ -11,17 +11,22 @@ import harness
 from harness import must
 
 UNAVAILABLE = 4
+START = r"(?m)^.* &\n"
 
 
 class InitHost(unittest.TestCase):
-    def begin(self, count):
+    def init(self, count):
+        """Returns the lines that start the hosts."""
         self.site = self.enterContext(harness.Clients("init-host", secure=True))
         self.setup = self.site.dir / "setup"
         self.hosts = {}
         self.addresses = {f"s{i}": f"127.0.0.1:{harness.free_port()}" for i in range(1, count + 1)}
         flags = ["--transactional", "--shards", "2", "--metrics", "none", "-o", self.setup, f"repl:{count}"]
         self.site.seeds = str(self.setup / "admin/client.conf")
-        self.paste(self.print("init", *flags, *self.addresses.values()).partition("Use the cluster")[0])
+        return re.findall(START, self.print("init", *flags, *self.addresses.values()))
+
+    def begin(self, count):
+        self.paste("".join(self.init(count)))
         self.await_members(*self.addresses)
         must(self.site.areg("put", "key", "value"))
 
@@ -52,6 +57,18 @@ class InitHost(unittest.TestCase):
             else:
                 must(harness.run(self.shell(line), self.site.seeds))
 
+    def begin_waiting(self, line):
+        """Returns the command's process, when it has tried in vain to reach a host."""
+        command = self.enterContext(harness.start(self.shell(line), self.site.seeds))
+        self.addCleanup(command.kill)
+        self.assertRegex(harness.next_line(command.stderr), rb"waiting for s\d to start")
+        return command
+
+    def paste_with_slow_start(self, text):
+        command = self.begin_waiting(re.search(r"(?m)^  (areg-reconfig .*)", text)[1])
+        self.paste("".join(re.findall(START, text)))
+        must(harness.finish(command, harness.COMMAND_SECONDS_MAX))
+
     def lose(self, *names):
         for name in names:
             self.hosts[name].kill()
@@ -70,7 +87,7 @@ class InitHost(unittest.TestCase):
 
     def replace_in_all_ways(self):
         self.lose("s3")
-        self.paste(self.init_host("s4"))
+        self.paste_with_slow_start(self.init_host("s4"))
         self.await_members("s1", "s2", "s4")
         self.lose("s4")
         self.paste(self.init_host("s4"))
@@ -92,6 +109,25 @@ class InitHost(unittest.TestCase):
         self.paste(text := self.init_host("s6"))
         self.paste("  " + text.rpartition("only after: ")[2])
         self.await_members("s1", "s2", "s5", "s6")
+
+    def test_the_first_pool_and_an_addition_wait_for_the_last_of_their_hosts(self):
+        *first, last = self.init(5)
+        self.paste("".join(first))
+        self.paste_with_slow_start(f"{last}  areg-reconfig pool create more --code repl:5 --shards 1")
+        must(self.site.areg("put", "key", "value"))
+        first, last = (re.search(START, self.init_host(name))[0] for name in ("s6", "s7"))
+        self.paste(first)
+        words = " ".join(f"{name}@tcp://{self.addresses[name]}" for name in ("s6", "s7"))
+        self.paste_with_slow_start(f"{last}  areg-reconfig host add {words}")
+        self.await_members(*self.addresses)
+
+    def test_a_signal_ends_the_wait_for_a_host(self):
+        self.begin(3)
+        command = self.begin_waiting(re.search(r"areg-reconfig .*", self.init_host("s4"))[0])
+        command.terminate()
+        result = harness.finish(command, harness.COMMAND_SECONDS_MAX)
+        self.assertEqual((result.returncode, result.stderr), (-signal.SIGTERM, b""))
+        self.await_members("s1", "s2", "s3")
 
     @harness.slow
     def test_two_lost_hosts_get_new_folders_with_their_ids(self):
@@ -174,7 +210,7 @@ class InitHost(unittest.TestCase):
         with open(self.setup / "s4/aregd.conf", "a") as settings:
             settings.write(steps[0][0].splitlines()[-1])
         self.lose("s4")
-        self.paste(re.search(r"(?m)^.* &$", first)[0] + steps[0][1] + steps[1][1])
+        self.paste(re.search(START, first)[0] + steps[0][1] + steps[1][1])
         rescue = steps[1][1].rpartition("host: ")[2]
         self.paste("  " + rescue.replace("NEW@ADDRESS", f"s5@tcp://{self.addresses['s5']}"))
         self.await_members("s4", "s5", "s6")
