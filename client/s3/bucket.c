@@ -188,11 +188,13 @@ static bool note_object(const struct areg_object_info *info, void *has_object)
     return false;
 }
 
-enum s3_error bucket_check_empty(struct request *request, enum s3_error refusal)
+enum s3_error bucket_check_empty(struct request *request, const char *prefix, enum s3_error refusal)
 {
-    const size_t bytes = strlen(request->name);
-    const struct areg_object_query query = {
-        .prefix = request->name, .prefix_bytes = bytes, .start = request->name, .start_bytes = bytes, .limit = 1};
+    const struct areg_object_query query = {.prefix = prefix,
+                                            .prefix_bytes = strlen(prefix),
+                                            .start = request->name,
+                                            .start_bytes = strlen(request->name),
+                                            .limit = 1};
     bool has_object = false;
     const enum s3_error error = bucket_list(request, query, note_object, &has_object);
     return has_object ? refusal : error;

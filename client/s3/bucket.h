@@ -35,7 +35,7 @@ bool bucket_holds(const struct bucket *bucket, const struct areg_object_info *in
  * is reached first, the listing begins again without it.
  */
 enum s3_error bucket_list(struct request *request, struct areg_object_query query, areg_object_fn *each, void *arg);
-/** Returns `refusal` if the bucket has a longer key that begins with the request's key. */
-enum s3_error bucket_check_empty(struct request *request, enum s3_error refusal);
+/** Returns `refusal` if the bucket has a name with this prefix that comes after the request's name. */
+enum s3_error bucket_check_empty(struct request *request, const char *prefix, enum s3_error refusal);
 
 #endif

@@ -157,7 +157,7 @@ enum s3_error create_bucket(struct request *request)
             return error;
         /* Objects that were written without a gateway would become this user's. */
         if (user_access(&request->user, bucket->name, "") < ACCESS_WRITE &&
-            (error = bucket_check_empty(request, S3_PREFIX_IN_USE)))
+            (error = bucket_check_empty(request, request->name, S3_PREFIX_IN_USE)))
             return error;
         const enum areg_error outcome = bucket_write(request, bucket, NULL);
         if (outcome != AREG_ESTALE)
@@ -170,11 +170,11 @@ enum s3_error delete_bucket(struct request *request)
 {
     struct bucket *bucket = &request->bucket;
     /* A mark that stays would make a gateway of 0.2.0 write the record, and drop its settings. */
-    enum s3_error error = bucket->setting_mask ? bucket_check_empty(request, S3_NOT_EMPTY) : S3_OK;
+    enum s3_error error = bucket->setting_mask ? bucket_check_empty(request, request->name, S3_NOT_EMPTY) : S3_OK;
     request->reply.status = 204;
     for (uint64_t since_ns = 0; !error;) {
         enum areg_error outcome = bucket->is_deleting ? AREG_OK : bucket_mark(request, bucket);
-        if (!outcome && (error = bucket_check_empty(request, S3_NOT_EMPTY)))
+        if (!outcome && (error = bucket_check_empty(request, request->name, S3_NOT_EMPTY)))
             return error;
         outcome = outcome ? outcome : bucket_erase(request, bucket);
         if (outcome != AREG_ESTALE && outcome != AREG_ENOTFOUND)

@@ -31,15 +31,23 @@ static enum s3_error delete_one(struct request *request, const char *name, const
     return error;
 }
 
-/* "mc rm --purge" means all keys with this prefix. That is offered only where a plain delete does the same. */
+/* "mc rm --purge" also means the folder of this name. That is offered only where a plain delete does the same. */
 static enum s3_error check_purge(struct request *request)
 {
     const char *purges = head_header(&request->head, "x-minio-force-delete");
     if (!purges || strcasecmp(purges, "false") == 0)
         return S3_OK;
+    char folder[AREG_NAME_BYTES_MAX + 1];
+    const bool has_slash = request->name[strlen(request->name) - 1] == '/';
+    if (snprintf(folder, sizeof folder, "%s%s", request->name, has_slash ? "" : "/") >= (int)sizeof folder)
+        return S3_OK;
     enum s3_error error = access_check(request, &request->bucket, ACTION_LIST, "");
     error = error ? error : request_reserve(request, (struct reservation){SHARE_WORK, LISTING_BYTES});
-    error = error ? error : bucket_check_empty(request, S3_NOT_IMPLEMENTED);
+    struct target target = {.state = TARGET_ABSENT};
+    error = error ? error : target_read(request, request->name, &target);
+    /* If the key itself is absent, the user can only mean the keys that begin with it. */
+    if (!error || target.state == TARGET_LOST)
+        error = bucket_check_empty(request, target.state == TARGET_ABSENT ? request->name : folder, S3_NOT_IMPLEMENTED);
     return error == S3_NOT_IMPLEMENTED ? request_fail(request, error, "purging a prefix; use mc rm --recursive --force")
                                        : error;
 }

@@ -362,13 +362,21 @@ class Refusals(OldObjectTest):
                 self.s3.copy(self.path, self.path + "2", headers).expect(501)
         self.s3.put("locked", headers={"x-amz-bucket-object-lock-enabled": "true"}).expect(501)
 
-    def test_a_purge_leaves_no_key_with_its_prefix_or_fails(self):
+    def test_a_purge_of_a_prefix_fails(self):
         purge, bucket = {"x-minio-force-delete": "true"}, self.new_bucket()
         for key in "dir/", "dir/a", "file":
             self.s3.put(f"{bucket}/{key}").expect()
         for key, status in ("", 409), ("dir", 501), ("dir/", 501), ("fi", 501), ("file", 204):
             self.s3.delete(f"{bucket}/{key}", headers=purge).expect(status)
         self.assertEqual(self.s3.keys(bucket), ["dir/", "dir/a"])
+
+    def test_a_purge_of_a_key_concerns_only_that_key_and_its_folder(self):
+        purge, bucket = {"x-minio-force-delete": "true"}, self.new_bucket()
+        for key in (kept := ["a.bak", "a2", "b", "b.bak", "b/", "c", "c/d"]) + ["a"]:
+            self.s3.put(f"{bucket}/{key}").expect()
+        for key, status in ("a", 204), ("b", 501), ("c", 501):
+            self.s3.delete(f"{bucket}/{key}", headers=purge).expect(status)
+        self.assertEqual(self.s3.keys(bucket), kept)
 
     def test_headers_that_ask_for_the_default_are_accepted(self):
         self.s3.put(self.path, headers={"x-amz-acl": "private", "x-amz-storage-class": "STANDARD"}).expect()
