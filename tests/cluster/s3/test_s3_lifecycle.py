@@ -152,7 +152,7 @@ class Lifecycle(S3Test):
 
     def test_an_object_that_is_copied_to_itself_after_the_listing_stays(self):
         self.begin()
-        self.fill(kept := [f"{number}x" for number in range(300, 600, 50)], LARGE[:300_000])
+        self.fill(kept := [f"{number}x" for number in range(299, 600, 50)], LARGE[:300_000])
         gateway = self.hold_pass(("", PAST))
         kept = [key for key in kept if self.s3.copy(f"{self.bucket}/{key}", f"{self.bucket}/{key}",
                                                     {"x-amz-metadata-directive": "REPLACE"}).status == 200]
