@@ -1,5 +1,6 @@
 #include "client/s3/commit.h"
 
+#include "client/s3/access.h"
 #include "client/s3/bucket.h"
 #include "client/s3/source.h"
 
@@ -96,7 +97,10 @@ static enum s3_error accept_repeat(struct request *request, const struct s3_labe
     if (is_self_copy(completion) || found->part_count != label->part_count ||
         memcmp(found->md5, label->md5, MD5_BYTES) != 0)
         return S3_ONLY_APPENDS;
-    if (!target->has_metadata || found->is_public != label->is_public)
+    /* Release 0.3.0 has accepted public-read for a key that is public anyway, and has not stored it. */
+    const bool has_acl = found->is_public == label->is_public ||
+                         (label->is_public && acl_of_object(request, ACL_PRIVATE) != ACL_PRIVATE);
+    if (!target->has_metadata || !has_acl)
         return request_fail(request, S3_ONLY_APPENDS,
                             "the object has these bytes, but other headers, tags or another ACL");
     if (completion) {

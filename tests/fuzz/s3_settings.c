@@ -14,7 +14,7 @@ static void read_policy(struct slice document)
     const enum s3_error error = policy_check(document, "bucket", why);
     CHECK(!error == !why[0]);
     for (enum action action = ACTION_GET_SETTING; action < ACTION_COUNT; action++) {
-        const struct attempt attempt = {"alice", action, "bucket", "public/key", "public/", false};
+        const struct attempt attempt = {"alice", action, "bucket", "public/key", .prefix = "public/"};
         CHECK(!policy_allows(document, &attempt) || action > ACTION_MANAGE);
     }
 }

@@ -39,58 +39,95 @@ static enum s3_error check_document(struct request *request, struct slice docume
     return error && why ? request_fail(request, error, "%s", why) : error;
 }
 
-static bool has_text(struct slice document, const char *text)
+/* ---------------------------------------------------------------- mc anonymous set none (docs/internals/s3.md) */
+
+static size_t count_text(struct slice document, const char *text)
 {
-    return memmem(document.at, document.bytes, text, strlen(text)) != NULL;
+    const size_t bytes = strlen(text);
+    size_t count = 0;
+    for (size_t i = 0; i + bytes <= document.bytes; i++)
+        count += memcmp(document.at + i, text, bytes) == 0;
+    return count;
+}
+
+static size_t count_prefixes(const struct request *request, struct slice policy)
+{
+    char resource[BUCKET_NAME_BYTES_MAX + sizeof ":::/*\""];
+    snprintf(resource, sizeof resource, ":::%s/", request->bucket.name);
+    const size_t count = count_text(policy, resource);
+    snprintf(resource, sizeof resource, ":::%s/*\"", request->bucket.name);
+    return count - count_text(policy, resource);
 }
 
 static bool allows_strangers(const struct request *request, struct slice policy)
 {
-    struct attempt stranger = {.user = "", .bucket = request->bucket.name, .key = "", .prefix = ""};
+    struct attempt stranger = {.user = "", .bucket = request->bucket.name, .key = "", .ignores_conditions = true};
     for (stranger.action = ACTION_LIST; stranger.action < ACTION_COUNT; stranger.action++)
         if (policy_allows(policy, &stranger))
             return true;
     return false;
 }
 
-static bool names_for_strangers(const struct request *request, struct slice policy, enum action action)
+/* To strangers, and as mc would write it. The key "" asks for any key, and "*" for all keys. */
+static bool grants(const struct request *request, struct slice policy, enum action action, const char *key)
 {
-    return policy_allows(policy, &(struct attempt){"", action, request->bucket.name, "", "", .is_by_name = true});
+    return policy_allows(policy, &(struct attempt){"", action, request->bucket.name, key, "", .is_by_name = true});
 }
 
-/* Its user agent ends with the name of its file. "set-json" sends a file as it is, usually with a final line feed. */
-static bool is_written_by_mc(const struct request *request, struct slice policy)
+static bool opens_all_keys(const struct request *request, struct slice policy)
+{
+    return grants(request, policy, ACTION_GET, "*") || grants(request, policy, ACTION_PUT, "*");
+}
+
+/* Whether it could be the result of "set download", "set upload" or "set public". */
+static bool has_grants_of_mc(const struct request *request, struct slice policy)
+{
+    const bool downloads = (grants(request, policy, ACTION_GET, "*") && grants(request, policy, ACTION_LIST, "")) ||
+                           (grants(request, policy, ACTION_GET, "") && count_text(policy, "\"s3:prefix\"") > 0);
+    const bool uploads = grants(request, policy, ACTION_PUT, "") && grants(request, policy, ACTION_LIST_PARTS, "");
+    return grants(request, policy, ACTION_LOCATE, "") && (downloads || uploads);
+}
+
+/* Its user agent is that of MinIO's library, then the name of its file, and its version. */
+static bool is_from_mc(const struct request *request)
 {
     const char *agent = head_header(&request->head, "user-agent");
     return agent && text_begins(agent, "MinIO ") &&
-           (strstr(agent, " mc") || strstr(agent, " minio-client/") || strstr(agent, "/RELEASE.")) &&
-           has_text(policy, "\"Statement\":[{\"Action\":[") && has_text(policy, "],\"Sid\":\"") &&
+           (strstr(agent, " mc/") || strstr(agent, " mcli/") || strstr(agent, " minio-client/") ||
+            strstr(agent, "/RELEASE.") || strstr(agent, "/DEVELOPMENT."));
+}
+
+/* "set-json" sends a file as it is, usually with a final line feed. */
+static bool has_layout_of_mc(struct slice policy)
+{
+    return count_text(policy, "\"Statement\":[{\"Action\":[") > 0 && count_text(policy, "],\"Sid\":\"") > 0 &&
            policy.at[policy.bytes - 1] == '}';
 }
 
-/*
- * "mc anonymous set none" deletes the policy, or puts back the statements that mc does not manage. With any other word
- * than "none", mc adds the grants below. They also stay if mc has opened a prefix; but then the request is the same as
- * that of a script that opens the prefix again, which must succeed.
- */
 static bool means_to_close(const struct request *request, struct slice policy)
 {
-    const bool opens =
-        names_for_strangers(request, policy, ACTION_LOCATE) &&
-        (names_for_strangers(request, policy, ACTION_GET) || names_for_strangers(request, policy, ACTION_PUT));
-    return policy.bytes == 0 || (is_written_by_mc(request, policy) && !opens);
+    const struct slice former = bucket_setting(&request->bucket, SETTING_POLICY);
+    if (policy.bytes == 0)
+        return true;
+    if (!has_layout_of_mc(policy) || count_prefixes(request, policy) < count_prefixes(request, former))
+        return false;
+    return !has_grants_of_mc(request, policy) || (opens_all_keys(request, former) && !opens_all_keys(request, policy));
 }
+
+/* ---------------------------------------------------------------- changes */
 
 /* The change is made in any case, so that rights can always be taken back. */
 static enum s3_error change(struct request *request, struct slice document)
 {
     const enum setting setting = request->operation->setting;
+    const bool must_close = setting == SETTING_POLICY && is_from_mc(request) && means_to_close(request, document);
     const enum s3_error error = bucket_change(request, setting, document, NULL);
-    if (error || setting != SETTING_POLICY || !means_to_close(request, document))
+    if (error || !must_close)
         return error;
     if (allows_strangers(request, document))
-        return request_fail(request, S3_STAYS_PUBLIC,
-                            "by statements that mc has kept; edit them with mc anonymous get-json and set-json");
+        return request_fail(
+            request, S3_STAYS_PUBLIC,
+            "by prefixes or statements that mc has kept; edit them with mc anonymous get-json and set-json");
     const char *opening = access_find_opening(request);
     return opening ? request_fail(request, S3_STAYS_PUBLIC, "%s", opening) : S3_OK;
 }

@@ -154,7 +154,7 @@ static bool meets_test(struct judge *judge, json_t *test, fit_fn *fits)
 
 static bool meets_condition(struct judge *judge, json_t *condition)
 {
-    if (!condition)
+    if (!condition || judge->attempt->ignores_conditions)
         return true;
     if (!has_only(judge, condition, "StringEquals StringLike", "a condition is StringEquals or StringLike"))
         return false;

@@ -40,6 +40,7 @@ struct attempt {
     const char *key;    /* of an object; "": any one */
     const char *prefix; /* of a listing */
     bool is_by_name;    /* only statements count that name the action and the bucket without wildcards */
+    bool ignores_conditions;
 };
 
 /** Whether the gateway would enforce all of it, for this bucket. */

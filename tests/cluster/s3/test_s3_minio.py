@@ -118,9 +118,18 @@ class Move(S3Test):
             self.assertEqual((result.returncode, self.gateway.unsigned("GET", f"/{bucket}/key").status),
                              (0, 403) if bucket == by_mc else (1, 200), bucket)
 
+    def test_it_fails_if_it_closes_all_keys_except_a_prefix(self):
+        for right in "download", "upload", "public":
+            for prefix in "a/", "a/", "b/", "":
+                self.mc("anonymous", "set", right, f"areg/{self.bucket}/{prefix}")
+            self.assertIn(b"still public", self.try_mc("anonymous", "set", "none", f"areg/{self.bucket}").stderr)
+            for prefix in "b/", "b/", "a/", "":
+                self.mc("anonymous", "set", "none", f"areg/{self.bucket}/{prefix}")
+            self.s3.get(self.bucket, query={"policy": ""}).expect(404)
+
     def test_it_also_fails_for_statements_that_resemble_its_own_and_under_another_name(self):
         bucket, objects = f"arn:aws:s3:::{self.bucket}", f"arn:aws:s3:::{self.bucket}/*"
-        (renamed := self.home / "minio-client").symlink_to(install("mc") / "mc")
+        (renamed := self.home / "renamed").symlink_to(install("mc") / "mc")
         self.s3.put(self.path).expect()
         for grants in ([(["s3:GetBucketLocation", "s3:ListBucket", "s3:GetObject"], [bucket, objects])],
                        [(["s3:GetBucketLocation"], [bucket]), (["s3:*"], [objects])],

@@ -11,6 +11,8 @@ from s3_harness import (LARGE, SMALL, UNSIGNED, GatewayTest, S3Test, Users, chec
 ACL, POLICY = {"acl": ""}, {"policy": ""}
 PUBLIC, PRIVATE = {"x-amz-acl": "public-read"}, {"x-amz-acl": "private"}
 DENIED = 403, "AccessDenied"
+MINIO_GO = "MinIO (linux; amd64) minio-go/v7.0.90"
+MC = {"user-agent": f"{MINIO_GO} mc/1"}
 
 
 class RightsTest(GatewayTest):
@@ -123,11 +125,12 @@ class Acls(RightsTest):
 
     def test_the_requests_of_mc_anonymous_set_none_fail_if_the_bucket_stays_public(self):
         def put_as_mc(bucket, user, *actions, paths=("", "/*")):
-            kept = {"Action": ["s3:PutObject", *actions], "Effect": "Allow", "Principal": {"AWS": [user]},
-                    "Resource": [f"arn:aws:s3:::{bucket}{path}" for path in paths], "Sid": ""}
+            kept = {"Action": ["s3:PutObject", "s3:ListMultipartUploadParts", *actions], "Effect": "Allow",
+                    "Principal": {"AWS": [user]}, "Resource": [f"arn:aws:s3:::{bucket}{path}" for path in paths],
+                    "Sid": ""}
             policy = json.dumps({"Statement": [kept]}, separators=",:").encode()
             self.s3.put(bucket, policy, POLICY).expect(204)
-            return self.s3.put(bucket, policy, POLICY, {"user-agent": "MinIO (linux; amd64) minio-go/v7 mc/1"})
+            return self.s3.put(bucket, policy, POLICY, MC)
 
         put_as_mc(self.bucket, "*").expect(409)
         for paths in ["/*"], ["*"]:
@@ -138,8 +141,32 @@ class Acls(RightsTest):
             self.assertIn(cause, put_as_mc(bucket, bob).expect(409).text("Message"))
             put_as_mc(bucket, "*", "s3:GetBucketLocation").expect(204)  # This is "set upload".
             for _ in range(2):
-                self.assertIn(cause, self.s3.delete(bucket, query=POLICY).expect(409).text("Message"))
+                self.assertIn(cause, self.s3.delete(bucket, query=POLICY, headers=MC).expect(409).text("Message"))
                 self.gateway.unsigned("PUT", f"/{bucket}/key").expect(*DENIED)
+
+    def test_mc_can_close_one_prefix_but_fails_to_close_a_bucket_that_keeps_one(self):
+        def grant(action, *paths, **more):
+            return {"Action": [f"s3:{action}"], **more, "Effect": "Allow", "Principal": {"AWS": ["*"]},
+                    "Resource": [f"arn:aws:s3:::{self.bucket}{path}" for path in paths], "Sid": ""}
+
+        locate, list_all, get = grant("GetBucketLocation", ""), grant("ListBucket", ""), grant("GetObject", "/a*")
+        list_some = grant("ListBucket", "", Condition={"StringEquals": {"s3:prefix": ["a"]}})
+        for kept, removed, status in (([locate, list_some, get], [], 204),  # This is a repeated "set download".
+                                      ([locate, list_some, get], [grant("GetObject", "/*")], 409),
+                                      ([list_some], [grant("GetObject", "/*")], 409),
+                                      ([locate, list_all, get], [], 409),
+                                      ([get], [grant("GetObject", "/b*")], 204)):
+            with self.subTest(kept=kept, removed=removed):
+                self.set_policy(*kept, *removed).expect(204)
+                policy = json.dumps({"Statement": kept}, separators=",:").encode()
+                self.s3.put(self.bucket, policy, POLICY, MC).expect(status)
+                self.assertEqual(self.s3.get(self.bucket, query=POLICY).body, policy)
+
+    def test_other_clients_can_delete_the_policy_of_a_bucket_that_stays_public(self):
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        for bucket in self.bucket, self.new_bucket("public"):
+            for agent in None, "APN/1.0 HashiCorp/1.0 Terraform/1.9.0", MINIO_GO, f"{MINIO_GO} mcp-server/1":
+                self.s3.delete(bucket, query=POLICY, headers={"user-agent": agent}).expect(204)
 
     def test_the_document_of_an_acl_can_be_put_to_another_bucket(self):
         self.s3.put(other := f"{self.bucket}-other", headers={"x-amz-acl": "public-read"}).expect()
@@ -305,6 +332,13 @@ class Appenders(S3Test):
         for other in {"x-amz-meta-a": "2"}, {"x-amz-tagging": "a=c"}:
             backup.put(self.path, b"data", headers=headers | other).expect(*DENIED)
         backup.put(self.path, b"data", headers=headers | {"if-none-match": "*"}).expect(412)
+
+    def test_it_can_repeat_a_put_as_public_only_if_the_object_is_public(self):
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.backup.put(self.path, b"data").expect()  # Release 0.3.0 stores the same for a put as public.
+        self.backup.put(self.path, b"data", headers=PUBLIC).expect(*DENIED)
+        self.s3.put(self.bucket, json.dumps({"Statement": statement("GetObject", self.path)}).encode(), POLICY)
+        self.backup.put(self.path, b"data", headers=PUBLIC).expect()
 
     def test_its_slow_put_fails_once_the_user_is_removed(self):
         with self.backup.hold("PUT", self.path, b"data") as slow:
