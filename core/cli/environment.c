@@ -12,23 +12,9 @@
 enum { NAME_BYTES = 64 };
 
 /* The test cluster.variables compares the first two lists with the settings of a host and the flags of a gateway. */
-static const char *const OF_ONE_PROCESS[] = {"AREG_ID",
-                                             "AREG_LISTEN",
-                                             "AREG_DATA",
-                                             "AREG_GENESIS",
-                                             "AREG_JOIN",
-                                             "AREG_METRICS_LISTEN",
-                                             "AREG_SECURITY_SECRET",
-                                             "AREG_SECURITY_ALLOW",
-                                             "AREG_SECURITY_CURVE",
-                                             "AREG_SECURITY_VALUES",
-                                             "AREG_S3_USERS",
-                                             "AREG_S3_LISTEN",
-                                             "AREG_S3_TLS_CERT",
-                                             "AREG_S3_TLS_KEY",
-                                             "AREG_S3_METRICS",
-                                             "AREG_S3_READY_FD",
-                                             NULL};
+static const char *const OF_ONE_PROCESS[] = {ENVIRONMENT_OF_ONE_HOST, "AREG_SECURITY_VALUES", "AREG_S3_USERS",
+                                             "AREG_S3_LISTEN",        "AREG_S3_TLS_CERT",     "AREG_S3_TLS_KEY",
+                                             "AREG_S3_METRICS",       "AREG_S3_READY_FD",     NULL};
 static const char *const SHAREABLE[] = {"AREG_SEEDS",
                                         "AREG_POOL",
                                         "AREG_MOVED",

@@ -631,8 +631,10 @@ static enum exit_code run_command_line(int argc, char **argv)
         complain("--accept-data goes with no other flag; see aregd --help");
         return EXIT_CODE_USAGE;
     }
-    if (program.options.accepted)
+    if (program.options.accepted) {
+        complain_of_variables();
         return accept_data(program.options.accepted);
+    }
     relaunch_prepare(argv, program.options.ready_fd == NO_FD ? -1 : (int)program.options.ready_fd);
     store_on_damage(relaunch_damaged);
     const bool is_loaded = settings_load(&program.settings, &program.options.sources, why) == AREG_OK;

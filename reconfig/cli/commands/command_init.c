@@ -2,6 +2,7 @@
 #include "client/cli/s3_login.h"
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
+#include "core/cli/environment.h"
 #include "core/cli/file.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
@@ -104,16 +105,7 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
         print_data_preparation(machine, setup->data);
         printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
     } else if (setup->hosts[index].is_local) {
-        static const char *const variables[] = {"AREG_ID",
-                                                "AREG_LISTEN",
-                                                "AREG_DATA",
-                                                "AREG_GENESIS",
-                                                "AREG_JOIN",
-                                                "AREG_METRICS_LISTEN",
-                                                "AREG_SECURITY_SECRET",
-                                                "AREG_SECURITY_ALLOW",
-                                                NULL};
-        print_without(variables);
+        print_without((const char *const[]){ENVIRONMENT_OF_ONE_HOST, NULL});
         fputs("aregd -c ", stdout);
         print_path(dir, host->id.text, SETUP_HOST_SETTINGS);
         puts(" &");

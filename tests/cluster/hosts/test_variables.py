@@ -27,7 +27,8 @@ class Variables(unittest.TestCase):
 
     def test_every_program_warns_of_an_unknown_variable_without_its_value(self):
         commands = (["aregd"], [*HOST, "--check"], ["areg", "ls"], ["areg", "log", "tail", "a"], ["areg-s3", "serve"],
-                    ["areg-reconfig", "host", "list"], ["areg-s3", "user", "list", "--users=x"], ["areg-lab", "host"])
+                    ["areg-reconfig", "host", "list"], ["areg-s3", "user", "list", "--users=x"], ["areg-lab", "host"],
+                    ["aregd", "--accept-data", "data"])
         for words in commands:
             said = self.call(*words, AREG_SECURITY_SECRETS="hush", AREG_SEED="hush", **{"AREG_ID: hush": ""}).stderr
             self.assertEqual(said.count(b'AREG_SECURITY_SECRETS is ignored (did you mean "AREG_SECURITY_SECRET"?)'), 1)
