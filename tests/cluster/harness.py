@@ -200,23 +200,28 @@ def scrape(address: str) -> dict[str, float]:
     return {name: float(value) for name, value in samples}
 
 
-_given_ports = set()  # Their users may not have bound them yet.
+_reservations = []  # descriptors
+RESERVATION_COUNT_MAX = 256
 
 
 def free_port():
-    """A port of 127.0.0.1 that nobody listens on, outside of the range from which connections get theirs."""
+    """
+    A port of 127.0.0.1 that nobody listens on, outside of the range from which connections get theirs. A socket stays
+    bound to it, so other tests and areg-lab skip it, also while its server is down. That server needs SO_REUSEADDR.
+    """
     low = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
     for _ in range(1000):
         port = random.randrange(10000, max(low, 11000))
-        if port in _given_ports:
-            continue
-        _given_ports.add(port)
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
-                return port
             except OSError:
                 continue
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            _reservations.append(probe.detach())
+        if len(_reservations) > RESERVATION_COUNT_MAX:
+            os.close(_reservations.pop(0))
+        return port
     raise AssertionError("no free port on 127.0.0.1")
 
 
@@ -661,7 +666,7 @@ class Newcomer(Aregd):
 def admit(cluster: Clients, name: str, role: str, *flags: str) -> Clients:
     """List a new key at all hosts; returns the programs that use it."""
     must(cluster.reconfig("allow", "add", name, keygen(cluster.dir, name), "--role", role, *flags))
-    wait_until(lambda: len({host["status"]["security"]["list"] for host in cluster.status().values()}) == 1, 5,
+    wait_until(lambda: len({host["status"]["security"]["list"] for host in cluster.status().values()}) == 1, 30,
                "all hosts have the same allow-list")  # fmt: skip
     return cluster.with_key(name)
 

@@ -13,16 +13,11 @@ import tempfile
 import unittest
 
 import harness
+from harness import free_port
 
 AREG = os.path.join(os.environ["AREG_BIN_DIR"], "areg")
 AREGD = os.path.join(os.environ["AREG_BIN_DIR"], "aregd")
 PATIENCE_S = 30
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 @contextlib.contextmanager
