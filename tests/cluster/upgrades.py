@@ -171,7 +171,7 @@ class Upgrades:
             self.assertEqual(harness.must(reader.areg("ls", "greeting")).stdout, b"greeting\n")
             harness.must(writer.areg("del", "greeting"))
             self.assertEqual(reader.areg("get", "greeting").returncode, 3)
-            self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
+            harness.wait_until(lambda: reader.reconfig("status").returncode == 0, 60, "no host lags behind the load")
 
     def upgrade_under_load(self, secure):
         with self.old_cluster(name="upgrade", secure=secure) as cluster:

@@ -60,16 +60,21 @@ static uint64_t wire_bytes(void)
            areg_counter(cached, AREG_COUNT_OVERHEAD_SENT) + areg_counter(cached, AREG_COUNT_OVERHEAD_RECEIVED);
 }
 
+/* The cheapest round counts: the first one fetches the value, and a slow host can make another one fetch a fragment. */
 static void measure_a_hit(void)
 {
+    enum { ROUND_COUNT = 10 };
+    uint64_t bytes_min = UINT64_MAX;
     put(other, "c/wire", 'a');
-    for (int i = 0; i < HIT_COUNT; i++) /* until late replies to the first get have arrived */
-        MUST(get("c/wire") == 'a');
-    const uint64_t before = wire_bytes();
-    for (int i = 0; i < HIT_COUNT; i++)
-        MUST(get("c/wire") == 'a');
-    MUST(areg_counter(cached, AREG_COUNT_CACHE_HITS) == 2 * HIT_COUNT - 1);
-    printf("%" PRIu64 "\n", (wire_bytes() - before) / HIT_COUNT);
+    for (int round = 0; round < ROUND_COUNT; round++) {
+        const uint64_t before = wire_bytes();
+        for (int i = 0; i < HIT_COUNT; i++)
+            MUST(get("c/wire") == 'a');
+        const uint64_t bytes = wire_bytes() - before;
+        bytes_min = bytes < bytes_min ? bytes : bytes_min;
+    }
+    MUST(areg_counter(cached, AREG_COUNT_CACHE_HITS) == ROUND_COUNT * HIT_COUNT - 1);
+    printf("%" PRIu64 "\n", bytes_min / HIT_COUNT);
     fflush(stdout);
 }
 

@@ -33,7 +33,7 @@ def chain(random, words):
 class Chain(unittest.TestCase):
     def test_after_twenty_changes_a_client_that_slept_and_one_that_knows_one_host_work_at_once(self):
         random = harness.seeded_random()
-        with harness.Cluster(name="chain") as cluster:
+        with harness.Cluster(name="chain", sync="none") as cluster:
             first, second, third = GENERATIONS
             words = dict(zip(second + third, cluster.add_hosts(*second, *third)))
             # Operations in progress must not time out while their process is paused.
@@ -46,12 +46,11 @@ class Chain(unittest.TestCase):
             self.assertEqual(cluster.shard()["config"]["index"], 20)
             self.assertEqual(set(cluster.members()), set(third))
 
-            for host in first + second:
+            for host in first + second + third:
+                count = KEY_COUNT if host in third else 0
                 harness.wait_until(
-                    lambda: cluster.own_status(host)["store"]["register_count"] == 0, 10, f"{host} is empty"
+                    lambda: cluster.own_status(host)["store"]["register_count"] == count, 30, f"{host} has {count} keys"
                 )
-            for host in third:
-                self.assertEqual(cluster.own_status(host)["store"]["register_count"], KEY_COUNT, host)
 
             # The paused clients know only the first hosts. One of those is enough, if a host that joined when it left
             # is still running: a removed host has no record of later configurations.

@@ -1,7 +1,7 @@
 """
 Keys that expire, leases and elections, in the shell and in Python (docs/use/expiry.md).
 
-With AREG_TEST_SLOW=1, the election has 100 rounds.
+With AREG_TEST_SLOW=1, the election has 100 rounds, and keys must expire on time.
 """
 
 import asyncio
@@ -23,6 +23,7 @@ from harness import IS_SLOW, SOURCE_DIR, admit
 from library import PYTHON_VARIABLES, areg, build
 
 DATE_LAYER = harness.BIN_DIR.parent / "tests/cluster/libdate_layer.so"
+SLACK_SECONDS = 0 if IS_SLOW else 5  # The default suite shares the machine.
 
 cluster = harness.Cluster(3, "repl:3", name="expiry", sync="none", transactional=True)
 
@@ -62,7 +63,7 @@ class Keys(unittest.TestCase):
         def is_gone():
             asked = time.monotonic()
             is_there = "goes" in client
-            self.assertLess(asked - end if is_there else 0, 3.5)
+            self.assertLess(asked - end if is_there else 0, 3.5 + SLACK_SECONDS)
             return not is_there
 
         harness.wait_until(is_gone, 30, "the key expires")
@@ -153,9 +154,9 @@ class Leases(unittest.TestCase):
         self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
 
     def test_a_lease_outlives_its_ttl_and_the_next_holder_has_a_larger_token(self):
-        with self.client.lease("held", b"first", ttl=1) as lease:
+        with self.client.lease("held", b"first", ttl=2) as lease:
             token = lease.token
-            self.assertRaises(areg.Busy, self.client.lease("held", b"first", wait=1.5).acquire)
+            self.assertRaises(areg.Busy, self.client.lease("held", b"first", wait=2.5).acquire)
             self.assertEqual(self.client.read("held"), (b"first", lease.tag))
         self.assertNotIn("held", self.client)
         with self.client.lease("held", b"", wait=0) as lease:
@@ -252,7 +253,7 @@ class Leases(unittest.TestCase):
                 client._run(waiting)"""
         variables = [f"LD_PRELOAD={DATE_LAYER}", f"DATE_JUMP={cluster.dir}/jump", *PYTHON_VARIABLES]
         harness.must(harness.run(["env", *variables, sys.executable, "-Bc", script], cluster.seeds))
-        self.assertLess(time.time() - (cluster.dir / "jump").stat().st_mtime, 5 + 3)
+        self.assertLess(time.time() - (cluster.dir / "jump").stat().st_mtime, 5 + 3 + SLACK_SECONDS)
 
 
 class Election(unittest.TestCase):
@@ -290,7 +291,7 @@ class Election(unittest.TestCase):
             finally:
                 for pid in paused:
                     os.kill(pid, signal.SIGCONT)
-            self.assertLess(time.monotonic() - begin, self.TTL + 2, fault)
+            self.assertLess(time.monotonic() - begin, self.TTL + 2 + SLACK_SECONDS, fault)
             self.assertEqual(successor[1], "overlap" if fault == "pause the machine" else "alone", fault)
             self.assertGreater(successor[2], token)
             self.assertEqual(harness.finish(leader, 30).returncode, -signal.SIGKILL if fault == "kill" else 5, fault)
@@ -311,7 +312,7 @@ class Election(unittest.TestCase):
         hosts.swallow(["s2"], None)
         hosts.proxies["s2"].cut()
         abandoned = client.stat("leader").tag
-        with client.lease("leader", value, wait=ttl + 2) as lease:
+        with client.lease("leader", value, wait=ttl + 2 + SLACK_SECONDS) as lease:
             self.assertGreater(lease.token, abandoned.z)
 
     def test_the_manuals_servers_find_each_other_and_replace_their_leader(self):

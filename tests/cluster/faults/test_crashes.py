@@ -1,11 +1,17 @@
 """Hosts that are killed and come back: what clients see of it, and what must be there afterwards."""
 
+import json
 import time
 import unittest
 
 import harness
 
 KEYS = ["--keys", "50", "--value", "16KiB"]
+
+
+def written_keys(history):
+    """The last line may be incomplete."""
+    return {write["key"] for write in map(json.loads, history.read_text().split("\n")[:-1]) if write["status"] == "ok"}
 
 
 class Crashes(unittest.TestCase):
@@ -49,7 +55,7 @@ class Crashes(unittest.TestCase):
             self.assertTrue(cluster.check(history, flags=["--expect-no-failures"])["linearizable"])
 
     def test_without_a_quorum_operations_fail_in_time_and_go_on_after_it_is_back(self):
-        with harness.Cluster(name="kill-two") as cluster:
+        with harness.Cluster(name="kill-two", sync="none") as cluster:  # A slow flush would fail the fill.
             history = cluster.dir / "load.jsonl"
             bench = cluster.bench_begin(
                 "--mix", "a", *KEYS, "--clients", 8, "--timeout", 1000, "--run", "1h", "--history", history
@@ -92,6 +98,7 @@ class Crashes(unittest.TestCase):
                 time.sleep(0.3)
                 cluster.kill()
                 cluster.start_hosts()
+            harness.wait_until(lambda: len(written_keys(written)) == 50, 60, "every key is written")
             harness.wait_for_progress(written)
             cluster.kill()
             cluster.bench_end(bench)

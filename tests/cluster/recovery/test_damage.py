@@ -130,8 +130,9 @@ class RottenRecords(unittest.TestCase):
         with Cluster(3, "repl:3", name="final", sync="none") as cluster:
             must(cluster.reconfig("apply", "replace", "s1", "s1"))
             rot(cluster, "s2", b"\2final.0")
-            cluster.reconfig("apply", "replace", "s1", "s1", "--timeout", 500)
+            change = cluster.reconfig_begin("apply", "replace", "s1", "s1")
             await_log(cluster, "s2", "a record of the host or of a configuration is corrupt")
+            change.kill()
             await_exit_code(cluster, 11)
 
     def test_a_host_with_a_rotten_descriptor_stops_and_is_fenced_at_its_next_start(self) -> None:

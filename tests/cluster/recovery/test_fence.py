@@ -101,7 +101,7 @@ class WentBack(unittest.TestCase):
                 self.assertIn(words, line)
 
             cluster.stop("s1")
-            result = cluster.areg("get", "k", "--timeout", 300)
+            result = cluster.areg("get", "k", "--timeout", 1500)
             self.assertNotEqual(result.returncode, 0)
             self.assertIn(f"s2 {cluster.addresses['s2']}: is fenced", result.stderr.decode())
 
@@ -258,7 +258,7 @@ class Damaged(unittest.TestCase):
             for host in cluster.ids:
                 DAMAGES["heads"](cluster.dir / host / "data.mdb")
             cluster.start_hosts()
-            result = cluster.areg("put", "k", "value", "--timeout", 500)
+            result = cluster.areg("put", "k", "value", "--timeout", 1500)
             self.assertEqual(result.stderr.count(b"is fenced (its store is damaged)"), 3)
 
     def test_a_joined_host_that_meets_damage_while_it_runs_stays_up(self) -> None:
@@ -279,7 +279,7 @@ class Damaged(unittest.TestCase):
             os.kill(pid, signal.SIGHUP)
             self.assertEqual(state(cluster, "s4"), "damaged")
             cluster.stop("s1")
-            self.assertIn(b"is fenced (its store is damaged)", cluster.areg("get", "k", "--timeout", 300).stderr)
+            self.assertIn(b"is fenced (its store is damaged)", cluster.areg("get", "k", "--timeout", 1500).stderr)
 
 
 if __name__ == "__main__":

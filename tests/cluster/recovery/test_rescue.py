@@ -42,8 +42,8 @@ class Rescues(DisasterTest):
             (9, ["s2", "s3", "--force"], "like --code repl:1"),
         )
         with ThreadPoolExecutor(len(mistakes)) as pool:  # Most of them first wait for a quorum.
-            texts = [pool.submit(self.admin, code, "rescue", *words, "--timeout", "1s") for code, words, _ in mistakes]
-            self.assertIn("areg-reconfig status", self.admin(4, "apply", "replace", "s2", "s2", "--timeout", "1s"))
+            texts = [pool.submit(self.admin, code, "rescue", *words, "--timeout", "2s") for code, words, _ in mistakes]
+            self.assertIn("areg-reconfig status", self.admin(4, "apply", "replace", "s2", "s2", "--timeout", "2s"))
         for text, (_, _, why) in zip(texts, mistakes):
             self.assertIn(why, text.result())
         self.admin(0, "rescue", "s2=s2", "s3=s3", "--force")

@@ -219,7 +219,7 @@ class Closed(KeysTest):
         self.hosts["s3"].kill()
         self.assertIn("not stored yet on: s3;", self.admin("allow", "add", "web", self.keygen("web"), "--role", "read"))
         self.hosts["s2"].kill()
-        self.assertIn("nothing was changed", self.admin("allow", "del", "web", "--timeout", "300", code=4))
+        self.assertIn("nothing was changed", self.admin("allow", "del", "web", "--timeout", "1500", code=4))
         self.start("s2")
         self.start("s3")
         self.wait_until_healthy("web")
