@@ -99,6 +99,9 @@ static struct config_health judge_members(const struct evidence *evidence, const
             voters_add(&health.full, i);
         if (host_is_restored(host, config))
             voters_add(&health.restored, i);
+        /* Clients with the setting `moved` find the host, as we did. */
+        if (!host->new_address && strcmp(host->address, config->members[i].address) != 0)
+            voters_add(&health.moved, i);
         note_lack(&health, config, i, lack_in_shard(host, config->shard));
         for (unsigned j = 0; j < i; j++)
             if (serving[j] &&
@@ -111,21 +114,6 @@ static struct config_health judge_members(const struct evidence *evidence, const
     health.lacking = voters_union(health.lacking, health.flawed);
     health.cut_off = set_aside(cuts, config->member_count);
     return health;
-}
-
-/*
- * The members that serve at another address than the configuration names, as during a `host move`. Clients look for
- * them in vain. That does not hold for an address from the setting `moved`.
- */
-static struct voters find_moved(const struct evidence *evidence, const struct config *config)
-{
-    struct voters moved = {0};
-    for (unsigned i = 0; i < config->member_count; i++) {
-        const struct host_asked *host = find_serving(evidence, config, i);
-        if (host && !host->new_address && strcmp(host->address, config->members[i].address) != 0)
-            voters_add(&moved, i);
-    }
-    return moved;
 }
 
 /* ---------------------------------------------------------------- the shard */
@@ -145,10 +133,16 @@ static int count_spare(struct code code, struct voters members, struct voters do
     return least(code_spare_count(code, members), sure_count < 0 ? 0 : sure_count);
 }
 
+/* The members that are up, but may not answer every client for every register. */
+static struct voters doubtful_of(struct config_health members)
+{
+    return voters_union(members.moved, voters_union(members.cut_off, members.silent));
+}
+
 /* The members that have a fragment of every value. In the worst case all the others lack the same one. */
 static struct voters whole_holders(struct code code, struct config_health members)
 {
-    return voters_common(code_holders(code), voters_minus(members.up, members.lacking));
+    return voters_common(code_holders(code), voters_minus(members.up, voters_union(members.lacking, members.moved)));
 }
 
 /*
@@ -156,24 +150,21 @@ static struct voters whole_holders(struct code code, struct config_health member
  * write quorum, too. A flawed member counts as failed: the value may be on no more members than its write needed, and
  * the others may not have noticed that yet. Returns whether all members do their part.
  */
-static bool count_config(struct shard_health *health, const struct evidence *evidence, const struct config *config,
-                         struct config_health members)
+static bool count_config(struct shard_health *health, struct code code, struct config_health members)
 {
-    const struct code code = config->code;
-    const struct voters moved = find_moved(evidence, config);
     const struct voters roomy = voters_minus(members.up, members.full);
-    const struct voters doubtful = voters_union(moved, voters_union(members.cut_off, members.silent));
+    const struct voters doubtful = doubtful_of(members);
     /* A value counts as lost only until the members that have it return. That report hides the flaw. */
     const struct voters flawed = voters_union(members.flawed, members.losing);
-    const int fragment_spare_count = (int)voters_count(voters_minus(whole_holders(code, members), moved)) - code.k;
+    const int fragment_spare_count = (int)voters_count(whole_holders(code, members)) - code.k;
     health->spare_count = least(health->spare_count, code_spare_count(code, members.up));
     health->read_spare_count =
         least(health->read_spare_count, count_spare(code, members.up, voters_union(doubtful, flawed)));
     health->read_spare_count = least(health->read_spare_count, fragment_spare_count < 0 ? 0 : fragment_spare_count);
     health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
-    return voters_count(voters_minus(roomy, voters_union(members.cut_off, members.lacking))) == code.n &&
-           !members.restored.bits && !moved.bits;
+    return voters_count(voters_minus(roomy, voters_union(doubtful, members.lacking))) == code.n &&
+           !members.restored.bits;
 }
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
@@ -241,12 +232,12 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     health.current = judge_members(&evidence, &shard->current);
     if (shard->has_pending)
         health.current.full = (struct voters){0}; /* New values go to the pending configuration only. */
-    bool is_whole = count_config(&health, &evidence, &shard->current, health.current);
+    bool is_whole = count_config(&health, shard->current.code, health.current);
     if (shard->has_pending) {
         health.pending = judge_members(&evidence, &shard->pending);
         struct shard_health transfer = health;
-        count_config(&transfer, &evidence, &shard->pending, judge_receivers(&evidence, shard, health.pending));
-        is_whole &= count_config(&health, &evidence, &shard->pending, health.pending);
+        count_config(&transfer, shard->pending.code, judge_receivers(&evidence, shard, health.pending));
+        is_whole &= count_config(&health, shard->pending.code, health.pending);
         const bool is_blocked =
             transfer.write_spare_count < 0 || health.is_split || is_cut_from_source(&evidence, shard);
         health.change = judge_change(&evidence, &shard->pending, is_blocked);
@@ -273,6 +264,12 @@ static bool loses_quorum(struct code code, struct voters before, struct voters a
     return voters_count(after) < voters_count(before) && code_spare_count(code, after) < 0;
 }
 
+static struct voters sure_members(struct config_health members, struct voters useless)
+{
+    return voters_minus(members.up, voters_union(doubtful_of(members), useless));
+}
+
+/* First each cause by itself, and then all together, as count_config() counts them. */
 static enum shortage find_shortage(struct code code, struct config_health before, struct config_health after)
 {
     const unsigned whole_count = voters_count(whole_holders(code, after));
@@ -282,10 +279,15 @@ static enum shortage find_shortage(struct code code, struct config_health before
         return SHORTAGE_LINKS;
     if (loses_quorum(code, voters_minus(before.up, before.silent), voters_minus(after.up, after.silent)))
         return SHORTAGE_RECORDS;
+    if (loses_quorum(code, voters_minus(before.up, before.moved), voters_minus(after.up, after.moved)))
+        return SHORTAGE_ADDRESSES;
     if (whole_count < voters_count(whole_holders(code, before)) && whole_count < code.k)
         return SHORTAGE_FRAGMENTS;
     if (loses_quorum(code, voters_minus(before.up, before.flawed), voters_minus(after.up, after.flawed)))
         return SHORTAGE_FRAGMENTS;
+    if (loses_quorum(code, sure_members(before, before.full), sure_members(after, after.full)) ||
+        loses_quorum(code, sure_members(before, before.flawed), sure_members(after, after.flawed)))
+        return SHORTAGE_MIXED;
     return SHORTAGE_NONE;
 }
 

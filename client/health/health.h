@@ -32,6 +32,7 @@ struct config_health {
     struct voters up;
     struct voters full;     /* up, but with too little free space */
     struct voters cut_off;  /* up, and set aside so that all others reach each other */
+    struct voters moved;    /* up at another address than the configuration names, as during a `host move` */
     struct voters lacking;  /* up, and may lack a fragment of a value that is not known to be lost */
     struct voters flawed;   /* of these, those on whose fragment, or handoff, a write may have counted in vain */
     struct voters silent;   /* of these, those that do not answer for some registers */
@@ -65,6 +66,8 @@ enum shortage {
     SHORTAGE_LINKS,     /* a quorum of members that reach each other */
     SHORTAGE_RECORDS,   /* a quorum of members that answer for all registers */
     SHORTAGE_FRAGMENTS, /* k holders that lack nothing, or a quorum of members without flaws */
+    SHORTAGE_ADDRESSES, /* a quorum of members at the addresses that the configuration names */
+    SHORTAGE_MIXED,     /* a quorum, but only if members with different problems are left out together */
 };
 
 /**

@@ -40,6 +40,21 @@ static void print_lacking(FILE *to, const struct shard *shard, const struct shar
     print_named(to, "lacking fragments", shard, health->current.lacking, health->pending.lacking);
 }
 
+static void print_moved(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    print_named(to, "still listed at an old address", shard, health->current.moved, health->pending.moved);
+}
+
+static void print_problems(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    print_full(to, shard, health);
+    print_lacking(to, shard, health);
+    print_moved(to, shard, health);
+    print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
+    if (health->current.cut_off.bits || health->pending.cut_off.bits)
+        fputs("; some members cannot reach each other", to);
+}
+
 void findings_print_shard(FILE *to, const struct shard *shard, const struct shard_health *health)
 {
     fprintf(to, "%s: %u of %u members up", health_word(health->health, health->is_only_full),
@@ -52,11 +67,7 @@ void findings_print_shard(FILE *to, const struct shard *shard, const struct shar
         fputs(" for reads, but cannot write values of every size", to);
     if (health->has_lost_values)
         fputs("; some values are lost", to);
-    print_full(to, shard, health);
-    print_lacking(to, shard, health);
-    print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
-    if (health->current.cut_off.bits || health->pending.cut_off.bits)
-        fputs("; some members cannot reach each other", to);
+    print_problems(to, shard, health);
     if (shard->error)
         fprintf(to, " (%s%s%s)", areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
 }
@@ -117,6 +128,16 @@ void findings_print_refusal(FILE *to, const struct shard *shard, const struct sh
         fputs("may have too few fragments to read some values", to);
         print_lacking(to, shard, health);
         fputs("; first run: areg-reconfig repair", to);
+        break;
+    case SHORTAGE_ADDRESSES:
+        fputs("would have no quorum that clients can find", to);
+        print_moved(to, shard, health);
+        fputs("; first finish the move: see areg-reconfig status", to);
+        break;
+    case SHORTAGE_MIXED:
+        fputs("would have too few members without a problem", to);
+        print_problems(to, shard, health);
+        fputs("; for the remedies: areg-reconfig status", to);
         break;
     }
 }

@@ -33,7 +33,7 @@ static struct shard_health health_of(const struct cluster_view *view, const stru
 static bool are_members_alike(struct config_health a, struct config_health b)
 {
     return a.up.bits == b.up.bits && a.lacking.bits == b.lacking.bits && a.silent.bits == b.silent.bits &&
-           a.flawed.bits == b.flawed.bits && a.losing.bits == b.losing.bits;
+           a.flawed.bits == b.flawed.bits && a.losing.bits == b.losing.bits && a.moved.bits == b.moved.bits;
 }
 
 /* Whether two shards of a pool would be printed alike, apart from their numbers. */

@@ -185,6 +185,28 @@ static void a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_al
     assert_int_equal(stop(0x01), SHORTAGE_MEMBERS);
 }
 
+static void a_host_may_not_stop_if_different_problems_together_have_used_up_the_tolerance(void **state)
+{
+    (void)state;
+    reported_init(&cluster, "repl:5");
+    snprintf(cluster.hosts[0].address, sizeof cluster.hosts[0].address, "tcp://127.0.0.1:7601");
+    assert_int_equal(stop(1 << 4), SHORTAGE_NONE);
+    assert_int_equal(stop(1 << 3 | 1 << 4), SHORTAGE_ADDRESSES);
+    assert_int_equal(stop(1 << 0 | 1 << 4), SHORTAGE_NONE);
+
+    set_each(1 << 1, "\"0\":{\"damaged\":1}", "");
+    assert_int_equal(judge(0).read_spare_count, 0);
+    assert_int_equal(stop(1 << 4), SHORTAGE_MIXED);
+    assert_int_equal(stop(1 << 1), SHORTAGE_NONE);
+
+    reported_init(&cluster, "repl:5");
+    set_each(1 << 0, "\"0\":{\"bad_records\":1}", "");
+    set_each(1 << 1, "", FULL);
+    assert_int_equal(judge(0).write_spare_count, 0);
+    assert_int_equal(stop(1 << 4), SHORTAGE_MIXED);
+    assert_int_equal(stop(1 << 1), SHORTAGE_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +220,7 @@ int main(void)
         cmocka_unit_test(values_that_are_lost_already_keep_no_host_from_stopping),
         cmocka_unit_test(a_full_host_may_stop_while_a_quorum_remains),
         cmocka_unit_test(a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_always_stop),
+        cmocka_unit_test(a_host_may_not_stop_if_different_problems_together_have_used_up_the_tolerance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
