@@ -1,5 +1,6 @@
 #include "client/health/shards.h"
 
+#include "client/health/gaps.h"
 #include "core/check.h"
 #include "core/minmax.h"
 
@@ -313,9 +314,11 @@ static struct status_number without_handoffs(const struct host_asked *host, stru
 struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
 {
     struct shard_share least = {-1, -1, -1, -1, -1};
+    const enum gaps gaps_max = gaps_of_shard(shard, hosts, host_count);
     for (unsigned i = 0; i < shard->current.member_count && shard->has_current; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->current.members[i].id);
-        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == host->map_count)
+        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == host->map_count ||
+            gaps_of_host(host) > gaps_max)
             continue;
         const unsigned count = host->membership_count - host->map_count;
         lower_share(&least.register_count, host->status.register_count, count);

@@ -84,7 +84,10 @@ struct shard_share {
     double fragment_bytes;
     double used_bytes;
 };
-/** An estimate, since hosts report only totals: the least of the holders' totals, each divided by its memberships. */
+/**
+ * An estimate, since hosts report only totals: the least of the holders' totals, each divided by its memberships. Only
+ * the holders with the least gaps count.
+ */
 struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count);
 
 /** Whether a host is a member of any current or pending configuration. */

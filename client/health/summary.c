@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "client/health/census.h"
 #include "client/health/findings.h"
+#include "client/health/gaps.h"
 #include "client/health/rebuild.h"
 
 static struct member_summary summarize_member(const struct cluster_view *view, const struct host_asked *host)
@@ -68,13 +69,14 @@ static struct garbage garbage_of(const struct cluster_view *view, const struct s
 }
 
 /* The same: the slots of the hosts that answer stand for all. */
-struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
+static struct usage usage_on(const struct cluster_view *view, const struct pool *pool, enum gaps gaps_max)
 {
     struct usage usage = {0};
     double slot_count = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         const struct reported_usage reported = status_usage_in(&host->status, pool->shard_first);
-        if (reported.slot_count == 0 || findings_of_host(view, host).state != MEMBER_UP)
+        if (reported.slot_count == 0 || gaps_of_host(host) > gaps_max ||
+            findings_of_host(view, host).state != MEMBER_UP)
             continue;
         slot_count += (double)reported.slot_count;
         usage.key_count += (double)reported.key_count;
@@ -86,6 +88,18 @@ struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
     const double scale = slot_count > 0 ? pool->shard_count / slot_count : 0;
     return (struct usage){slot_count > 0, usage.key_count * scale, usage.value_bytes * scale,
                           usage.fragment_bytes * scale * n};
+}
+
+/* The fragments are those that all hosts really store. The other figures leave out hosts that would lower them. */
+struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
+{
+    struct usage usage = usage_on(view, pool, GAPS_KNOWN);
+    struct usage whole = usage_on(view, pool, GAPS_NONE);
+    if (!whole.is_known)
+        whole = usage_on(view, pool, GAPS_POSSIBLE);
+    usage.key_count = whole.key_count > usage.key_count ? whole.key_count : usage.key_count;
+    usage.value_bytes = whole.value_bytes > usage.value_bytes ? whole.value_bytes : usage.value_bytes;
+    return usage;
 }
 
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)

@@ -1,5 +1,6 @@
 #include "reconfig/run/sizes.h"
 
+#include "client/health/gaps.h"
 #include "core/footprint.h"
 #include "core/key_page.h"
 
@@ -8,7 +9,7 @@ enum { SAMPLE_COUNT_MAX = 256 };
 
 /* The sums of the listed shards of one pool. */
 struct sample {
-    unsigned slot_count; /* of the whole pool, on hosts that serve */
+    unsigned slot_count; /* of the whole pool, on the hosts that count */
     unsigned shard_count;
     bool is_large; /* some listing has not fit one page */
     double register_count;
@@ -20,6 +21,7 @@ struct sampling {
     const struct cluster_view *view;
     struct sample pools[POOL_COUNT_MAX + 1]; /* by position in the map */
     bool has_slot[DEALER_COUNT_MAX];         /* by position in the view */
+    enum gaps gaps_max;                      /* of the hosts that count; each shard has such a host */
     struct direct direct;
 };
 
@@ -42,7 +44,8 @@ static void add_shard(struct sampling *sampling, struct shard *shard)
         shard->shard - shard->pool->shard_first >= SAMPLE_COUNT_MAX / (unsigned)view->shards.map->pool_count;
     for (unsigned i = 0; i < config->member_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config->members[i].id);
-        if (!voters_has(code_holders(config->code), i) || member_state(config, i, host) != MEMBER_UP)
+        if (!voters_has(code_holders(config->code), i) || member_state(config, i, host) != MEMBER_UP ||
+            gaps_of_host(host) > sampling->gaps_max)
             continue;
         sample_of(sampling, shard)->slot_count++;
         sampling->has_slot[host - view->hosts] = true;
@@ -102,6 +105,10 @@ enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_vie
 {
     const struct shard *end = view->shards.at + view->shards.count;
     struct sampling sampling = {.view = view, .direct.port = inquiry->port};
+    for (const struct shard *shard = view->shards.at; shard < end; shard++) {
+        const enum gaps gaps = gaps_of_shard(shard, view->hosts, view->host_count);
+        sampling.gaps_max = gaps > sampling.gaps_max ? gaps : sampling.gaps_max;
+    }
     for (struct shard *shard = view->shards.at; shard < end; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD)
             add_shard(&sampling, shard);
