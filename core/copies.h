@@ -11,7 +11,7 @@
 enum {
     COPY_BYTES_MAX = 8 << 10,            /* about, of one register at rest */
     COPIES_EXCESS_BYTES_MIN = 256 << 10, /* So much beyond the room is always allowed, */
-    COPIES_EXCESS_SHARE = 5,             /* or this share of the space in use. */
+    COPIES_EXCESS_SHARE = 8,             /* or this share of the space in use. */
     COPIES_REFUSED_SHARE = 3,            /* Beyond this share even at the slowest pace, a change needs --force. */
 };
 
@@ -29,10 +29,13 @@ static inline uint8_t copies_moving_percent(uint64_t copy_bytes, uint64_t used_b
     return copy_bytes <= room_bytes ? 0 : (uint8_t)u64_max(100 * room_bytes / copy_bytes, 1);
 }
 
-/** The limit for a host's `slot_count` shards of one pool. Each pool has its own, since one may have all the data. */
+/**
+ * The limit for a host's `slot_count` shards of one pool. Each pool has its own, since one may have all the data.
+ * 0: even one shard may be too much. The shards of all such pools change one after the other.
+ */
 static inline unsigned copies_moving_count_max(uint8_t percent, unsigned slot_count)
 {
-    return percent == 0 ? UINT32_MAX : (unsigned)u64_max(slot_count * percent / 100, 1);
+    return percent == 0 ? UINT32_MAX : slot_count * percent / 100;
 }
 
 #endif

@@ -23,7 +23,8 @@ struct plan {
     double data_bytes;    /* the size of all of them */
     double holder_bytes;  /* what the shard takes on the disk of each host that holds fragments of `base` */
 
-    unsigned moving_count_max; /* of the pool's shards at a time, if a member is full; 0: no limit */
+    bool is_paced;             /* a member is too full to copy all its shards at once; */
+    unsigned moving_count_max; /* then see copies_moving_count_max() */
 };
 
 /** Fill in the rest of a plan, from its `base`, `wanted` and `renewed`. */

@@ -3,8 +3,10 @@
 #include "client/health/balance.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "core/minmax.h"
 #include "core/text/units.h"
 #include "reconfig/plan/advise.h"
+#include "reconfig/run/copy_room.h"
 #include "reconfig/run/sizes.h"
 
 #include <string.h>
@@ -31,11 +33,8 @@ static void add_cost(struct move_cost *cost, const struct plan *plan)
 }
 
 /* Compares the two maps, so the work that is left from earlier edits does not count. */
-static void add_shard(struct change_estimate *estimate, const struct map_pool *pool, uint32_t shard,
-                      const struct pool_size *size)
+static void add_shard(struct change_estimate *estimate, const struct map_pool *pool, uint32_t shard, double data_bytes)
 {
-    const double data_bytes = size->shard_bytes;
-    const double register_count = size->register_count / pool->pool.shard_count;
     struct plan plan = {.data_bytes = data_bytes};
     const bool is_old = map_wanted_config(estimate->before, shard, &plan.base);
     plan.base.index = UINT32_MAX - 1; /* at least the index that the map asks for */
@@ -44,15 +43,10 @@ static void add_shard(struct change_estimate *estimate, const struct map_pool *p
         struct host_estimate *host = &estimate->hosts[map_shard(estimate->after, shard)->members[i]];
         const double bytes = voters_has(code_holders(pool->pool.code), i) ? data_bytes / pool->pool.code.k : 0;
         host->slot_count++;
-        if (changes && voters_has(plan.keeping, i) && host->copied_pool != pool) {
-            host->copied_pool = pool;
-            host->copied_count += register_count;
-        }
+        host->copies[pool - estimate->after->pools] |= changes && voters_has(plan.keeping, i);
         host->bytes += bytes;
         host->received_bytes += changes && voters_has(plan.receiving, i) ? bytes : 0;
     }
-    for (unsigned i = 0; is_old && i < plan.base.member_count; i++)
-        estimate->hosts[map_shard(estimate->before, shard)->members[i]].held_count += register_count;
     if (!changes)
         return;
     for (unsigned i = 0; i < plan.base.member_count; i++)
@@ -83,7 +77,7 @@ static enum areg_error count_cost(struct change_estimate *estimate, struct inqui
                  units_print_bytes((uint64_t)size.value_bytes, bytes), size.register_count,
                  size.register_count == 1 ? "" : "s");
         for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
-            add_shard(estimate, pool, pool->pool.shard_first + i, &size);
+            add_shard(estimate, pool, pool->pool.shard_first + i, size.shard_bytes);
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))
@@ -134,6 +128,20 @@ static void check_room(struct change_estimate *estimate, const struct host_estim
                      "%s has %s of free space, but needs about %s during the change: delete values, or raise its quota",
                      asked->id.text, units_print_bytes(asked->status.free_bytes.value, room),
                      units_print_bytes((uint64_t)needed_bytes, needed));
+}
+
+static void check_copies(struct change_estimate *estimate, unsigned position, const struct cluster_view *view,
+                         struct problems *problems)
+{
+    const struct map *after = estimate->after;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &after->hosts[position].id);
+    const bool is_allowed = estimate->is_forced || estimate->replaces_lost || !estimate->is_optional;
+    uint64_t copy_bytes = 0;
+    for (unsigned i = 0; host && i < after->pool_count; i++)
+        if (estimate->hosts[position].copies[i])
+            copy_bytes = u64_max(copy_bytes, copy_room_shard_bytes(host, view->shards.map, &after->pools[i].pool));
+    if (host)
+        copy_room_check(is_allowed ? &estimate->notes : problems, host, copy_bytes, is_allowed);
 }
 
 /* ---------------------------------------------------------------- obstacles and advice */
@@ -304,14 +312,8 @@ enum areg_error change_estimate_make(struct change_estimate *estimate, struct in
             advise_on_pool(estimate, pool);
     if (after->is_paused && estimate->all.shard_count > 0)
         note(estimate, "nothing moves until: areg-reconfig resume");
-    for (unsigned i = 0; i < after->host_count; i++) {
-        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &after->hosts[i].id);
-        const struct host_estimate *host = &estimate->hosts[i];
-        const bool is_allowed = estimate->is_forced || estimate->replaces_lost || !estimate->is_optional;
-        if (asked && host->copied_count > 0)
-            problems_check_copies(is_allowed ? &estimate->notes : problems, asked,
-                                  host->copied_count / host->held_count, is_allowed);
-    }
+    for (unsigned i = 0; i < after->host_count; i++)
+        check_copies(estimate, i, view, problems);
     return error;
 }
 

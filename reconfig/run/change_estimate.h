@@ -12,13 +12,11 @@ struct move_cost {
 };
 
 struct host_estimate {
-    unsigned slot_count;   /* afterwards */
-    double bytes;          /* afterwards */
-    double received_bytes; /* of the slots that move to it */
-    double capacity_bytes; /* 0: unknown */
-    double held_count;     /* its registers before */
-    double copied_count;   /* of these, those of one changing shard of each pool, where it keeps its fragments */
-    const struct map_pool *copied_pool; /* the last that was counted */
+    unsigned slot_count;             /* afterwards */
+    double bytes;                    /* afterwards */
+    double received_bytes;           /* of the slots that move to it */
+    double capacity_bytes;           /* 0: unknown */
+    bool copies[POOL_COUNT_MAX + 1]; /* by position in `after`: it keeps its fragments in a shard that changes */
 };
 
 /** The caller sets the first four fields, and zeroes the others. Hosts have the same positions in both maps. */

@@ -4,10 +4,10 @@
 #include "client/health/findings.h"
 #include "core/address.h"
 #include "core/compaction.h"
-#include "core/copies.h"
 #include "core/minmax.h"
 #include "core/text/units.h"
 #include "reconfig/run/allow_edit.h"
+#include "reconfig/run/copy_room.h"
 #include "reconfig/run/moves.h"
 #include "reconfig/run/rescue_advice.h"
 #include "reconfig/run/starting.h"
@@ -446,75 +446,6 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
-static uint64_t copy_bytes_of(const struct host_status *status)
-{
-    return copies_bytes(status->index_bytes.value, status->register_count.value, status->tombstone_count.value);
-}
-
-void problems_check_copies(struct problems *problems, const struct host_asked *host, double share, bool is_allowed)
-{
-    const struct host_status *status = &host->status;
-    const uint64_t copy_bytes = (uint64_t)(share * (double)copy_bytes_of(status));
-    const uint64_t excess_bytes = copy_bytes - u64_min(copy_bytes, status->free_bytes.value);
-    char text[UNITS_TEXT_BYTES];
-    if (excess_bytes > u64_max(status->used_bytes.value / COPIES_REFUSED_SHARE, COPIES_EXCESS_BYTES_MIN))
-        problems_add(problems, is_allowed ? EXIT_CODE_OK : EXIT_CODE_REFUSED,
-                     "while a shard changes, %s keeps two copies of its small values, and would exceed its quota or "
-                     "reserve by about %s%s",
-                     host->id.text, units_print_bytes(excess_bytes, text),
-                     is_allowed ? "" : ": raise its quota, delete values, or use --force");
-}
-
-static bool keeps_fragments(const struct plan *plan, const struct host_asked *host)
-{
-    const int position = config_member_index(&plan->wanted, &host->id);
-    return position >= 0 && voters_has(plan->keeping, (unsigned)position);
-}
-
-/* Without a map, only the members of transactional pools go beyond their room. A rescue is not paced. */
-static void check_copies(const struct admin *admin, const struct proposal *proposal, const struct host_asked *host,
-                         struct problems *problems)
-{
-    struct problems notes = {0};
-    bool is_allowed = proposal->is_forced || proposal->is_rescue;
-    unsigned count = 0;
-    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
-        is_allowed |= plan_is_upkeep(plan);
-        if (plan->wanted.kind >= POOL_TRANSACTIONAL && keeps_fragments(plan, host))
-            count = proposal->is_rescue ? count + 1 : 1;
-    }
-    const double share = count / (double)u64_max(host->membership_count - host->map_count, 1);
-    problems_check_copies(is_allowed ? &notes : problems, host, share, is_allowed);
-    if (notes.count > 0)
-        admin_warn(admin, "warning: %s", notes.texts[0]);
-}
-
-static unsigned count_slots(const struct shards *shards, const struct pool *pool, const struct host_asked *host)
-{
-    unsigned count = 0;
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        count += shard->pool == pool && shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
-    return count;
-}
-
-/* Lower the limits of the plans to what this host has room for. */
-static void pace_copies(const struct shards *shards, struct proposal *proposal, const struct host_asked *host)
-{
-    const struct host_status *status = &host->status;
-    const uint8_t percent =
-        copies_moving_percent(copy_bytes_of(status), status->used_bytes.value, status->free_bytes.value);
-    const struct pool *counted = NULL;
-    unsigned count_max = 0;
-    for (struct plan *plan = proposal->plans; percent > 0 && plan < proposal->plans + proposal->plan_count; plan++) {
-        const struct pool *pool = shards_find(shards, plan->base.shard)->pool;
-        if (pool != counted)
-            count_max = copies_moving_count_max(percent, count_slots(shards, pool, host));
-        counted = pool;
-        if (keeps_fragments(plan, host) && (plan->moving_count_max == 0 || count_max < plan->moving_count_max))
-            plan->moving_count_max = count_max;
-    }
-}
-
 /* A host before 0.2.0 would refuse to join at its limit, perhaps after the change is made in some shards. */
 static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
@@ -709,11 +640,8 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
     if (!error && !proposal->is_rescue)
         warn_of_restore(admin, proposal);
     const bool checks_copies = !error && !proposal->is_of_map && problems->count == 0;
-    for (unsigned i = 0; i < host_count && checks_copies; i++) {
-        check_copies(admin, proposal, &hosts[i], problems);
-        if (!proposal->is_rescue)
-            pace_copies(shards, proposal, &hosts[i]);
-    }
+    for (unsigned i = 0; i < host_count && checks_copies; i++)
+        copy_room_plan(admin, shards, proposal, &hosts[i], problems);
     allow_unref(list);
     return admin_fail(admin, error);
 }

@@ -73,8 +73,6 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
                              struct config_id cluster);
 /** Check that a host has reported that it knows the code ec. */
 void problems_check_ec(struct problems *problems, const struct host_asked *host);
-/** Check that copies of this `share` of its records do not take a host far beyond its room. */
-void problems_check_copies(struct problems *problems, const struct host_asked *host, double share, bool is_allowed);
 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \

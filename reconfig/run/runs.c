@@ -480,12 +480,17 @@ static unsigned count_at_once(const struct runs *runs)
 /* Whether a full member has to end the copies of earlier shards first. A run that stands still is given up in time. */
 static bool waits_for_room(const struct runs *runs, const struct run *next)
 {
-    if (!next->plan || next->plan->moving_count_max == 0)
+    if (!next->plan || !next->plan->is_paced)
         return false;
     unsigned count = 0;
-    for (const struct run *run = runs->at; run < next; run++)
-        count += run->state == RUN_UNDER_WAY && run->shard->pool == next->shard->pool;
-    return count >= next->plan->moving_count_max;
+    bool is_over_limit = false;
+    for (const struct run *run = runs->at; run < next; run++) {
+        if (run->state != RUN_UNDER_WAY)
+            continue;
+        count += run->shard->pool == next->shard->pool;
+        is_over_limit |= run->plan && run->plan->is_paced && run->plan->moving_count_max == 0;
+    }
+    return count >= next->plan->moving_count_max && (count > 0 || is_over_limit);
 }
 
 void runs_run(struct runs *runs)

@@ -311,15 +311,10 @@ static void answer_fenced(struct service *service, struct peer *from, const stru
         add_reply(service, from, &reply);
 }
 
-static uint8_t moving_percent(struct store *store)
+static uint8_t moving_percent(struct service *service)
 {
-    struct store_txn *txn;
     struct store_stats stats;
-    if (store_begin(store, STORE_READ, &txn) != AREG_OK)
-        return 0;
-    const enum areg_error error = store_stats_get(txn, &stats);
-    store_abort(txn);
-    if (error)
+    if (open_snapshot(service) != AREG_OK || store_stats_get(service->txn, &stats) != AREG_OK)
         return 0;
     const uint64_t copy_bytes = copies_bytes(stats.index_bytes, stats.register_count, stats.tombstone_count);
     return copies_moving_percent(copy_bytes, stats.used_bytes, stats.free_bytes);
@@ -337,7 +332,7 @@ static void answer_hello(struct service *service, const struct sender *from, con
     heartbeat_unlock(service->heartbeat);
     reply.hello.is_outvoted = request->hello.wants_cluster && atomic_load(&service->host->is_outvoted);
     if (!has_numbers && reply.fence == FENCE_NONE) /* Heartbeats have no use for it. */
-        reply.hello.moving_percent = moving_percent(service->host->store);
+        reply.hello.moving_percent = moving_percent(service);
     if (!has_numbers || reply.hello.numbers.owner)
         add_reply(service, from->peer, &reply);
     service->figures.read_count += request->hello.numbers.bytes == 0;

@@ -7,6 +7,7 @@
 #include "core/backoff.h"
 #include "core/check.h"
 #include "core/compaction.h"
+#include "core/copies.h"
 #include "core/error.h"
 #include "core/time_units.h"
 #include "server/store/record.h"
@@ -223,14 +224,28 @@ static bool goes_before(const struct watched *a, const struct watched *b)
     return a->again_ns != b->again_ns ? a->again_ns < b->again_ns : a->tombstone_count > b->tombstone_count;
 }
 
+/* Several changes could take the host far past its quota, or share the disk so that none of them ends. */
+static bool has_room_for_more(const struct compactor *self, struct store_txn *txn, const struct store_stats *stats,
+                              const struct watched *next, unsigned busy_count)
+{
+    const struct places places = places_for(self->configs->map, next->entry->shard);
+    const uint64_t copy_bytes = copies_bytes(stats->index_bytes, stats->register_count, stats->tombstone_count);
+    const uint8_t percent = copies_moving_percent(copy_bytes, stats->used_bytes, stats->free_bytes);
+    unsigned slot_count = 0;
+    for (uint32_t i = 0; i < self->shards.count; i++)
+        slot_count += watched_at(self, i)->entry && places_are_for_pool_of(&places, self->shards.entries[i].shard);
+    return busy_count < copies_moving_count_max(percent, slot_count) &&
+           store_has_room_to_compact(txn, stats->index_bytes);
+}
+
 /* Take up one of the shards for which it is this member's turn. */
 static void choose(struct compactor *self, struct store_txn *txn, const struct store_stats *stats, uint64_t now_ns)
 {
     struct watched *worst = NULL;
-    bool is_busy = false; /* A compaction that keeps failing may lack its quorum, so the others do not wait for it. */
+    unsigned busy_count = 0; /* A compaction that keeps failing may lack its quorum, so no other waits for it. */
     for (uint32_t i = 0; i < self->shards.count; i++) {
         struct watched *shard = watched_at(self, i);
-        is_busy |= shard->run_id != 0 && shard->failure_count < STUCK_FAILURE_COUNT;
+        busy_count += shard->run_id != 0 && shard->failure_count < STUCK_FAILURE_COUNT;
         if (!shard->entry || shard->run_id != 0 ||
             store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
             continue;
@@ -241,7 +256,7 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
         const bool is_abandoned = !is_installed && !is_piled && has_begun(shard);
         const bool must_finish = is_installed || is_abandoned;
         const unsigned rank = shard->entry->member_index + is_abandoned;
-        is_busy |= is_installed && shard->failure_count < STUCK_FAILURE_COUNT;
+        busy_count += is_installed && shard->failure_count < STUCK_FAILURE_COUNT;
         if (!must_finish && !is_piled) {
             shard->due_ns = 0;
             continue;
@@ -256,8 +271,7 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
         else if (!worst || goes_before(shard, worst))
             worst = shard;
     }
-    /* Several changes could share the room so that none of them ends. */
-    if (!worst || self->chosen || (is_busy && !store_has_room_to_compact(txn, stats->index_bytes)))
+    if (!worst || self->chosen || (busy_count > 0 && !has_room_for_more(self, txn, stats, worst, busy_count)))
         return;
     if (worst->failure_count > 0 && now_ns < worst->counted_ns + RECOUNT_NS) {
         self->chosen = worst;

@@ -306,10 +306,24 @@ static void add_load(struct shard_moves *moves, const struct shard_work *work)
         moves->hosts[work->wanted[i]].received_count += voters_has(work->receivers, i);
 }
 
+/* The map takes no room. */
+static struct voters copiers_of(const struct shard_work *work)
+{
+    return work->shard == MAP_SHARD ? (struct voters){0} : work->keepers;
+}
+
+static bool is_below_limit(const struct greeted_host *host)
+{
+    return host->copied_count < copies_moving_count_max(host->moving_percent, host->slot_count);
+}
+
 static void add_copies(struct shard_moves *moves, const struct shard_work *work)
 {
-    for (unsigned i = 0; i < work->pool->code.n; i++)
-        moves->hosts[work->wanted[i]].copied_count += voters_has(work->keepers, i);
+    for (struct voters left = copiers_of(work); left.bits;) {
+        struct greeted_host *host = &moves->hosts[work->wanted[voters_take_first(&left)]];
+        host->is_over_limit |= !is_below_limit(host);
+        host->copied_count++;
+    }
 }
 
 static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
@@ -424,8 +438,8 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
         const uint64_t bytes_max =
             host->received_count < RECEIVED_COUNT_MAX ? RECEIVED_BYTES_MAX : RECEIVED_BYTES_SMALL;
         has_room &= !voters_has(work->receivers, i) || host->received_count * moves->slot_bytes < bytes_max;
-        has_room &= !voters_has(work->keepers, i) ||
-                    host->copied_count < copies_moving_count_max(host->moving_percent, host->slot_count);
+        has_room &= !voters_has(copiers_of(work), i) || is_below_limit(host) ||
+                    (host->copied_count == 0 && !host->is_over_limit);
     }
     if (has_room)
         begin(moves, client, now_ns, work, RECONFIGURE_CHANGE);
@@ -492,8 +506,22 @@ static void count_copies(struct shard_moves *moves, const struct pool *pool)
         const struct shard_work *work = shard_table_find(&moves->shards, pool->shard_first + i);
         for (unsigned member = 0; member < pool->code.n; member++)
             moves->hosts[work->wanted[member]].slot_count++;
+    }
+    for (unsigned i = 0; i < pool->shard_count; i++) {
+        const struct shard_work *work = shard_table_find(&moves->shards, pool->shard_first + i);
         if (is_moving(work) && !work->is_stuck && !work->failure[0] && has_sources(moves, work))
             add_copies(moves, work);
+    }
+}
+
+static void find_hosts_over_limit(struct shard_moves *moves)
+{
+    for (unsigned i = 0; i < moves->map->host_count; i++)
+        moves->hosts[i].is_over_limit = false;
+    for (uint32_t i = 0; i < moves->shards.count; i++) {
+        const struct shard_work *work = moves->shards.entries[i].slot;
+        if (work->shard == work->pool->shard_first)
+            count_copies(moves, work->pool);
     }
 }
 
@@ -532,6 +560,8 @@ void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t
     const bool are_greeted = greet_hosts(moves, client, now_ns, has_changes || moves->is_deleting || moves->is_weak);
     const bool is_surveyed = (are_greeted && !(states >> SHARD_UNKNOWN & 1)) || now_ns >= moves->begun_ns + SURVEY_NS;
     wake_at(moves, is_surveyed ? UINT64_MAX : moves->begun_ns + SURVEY_NS);
+    if (has_changes)
+        find_hosts_over_limit(moves);
     for (unsigned pass = 0; pass < 2; pass++)
         for (uint32_t i = 0; i < moves->shards.count; i++) {
             struct shard_work *work = moves->shards.entries[i].slot;

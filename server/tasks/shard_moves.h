@@ -46,6 +46,7 @@ struct shard_moves {
         uint8_t moving_percent;  /* as in its HELLO */
         unsigned slot_count;     /* in the pool that the step has reached */
         unsigned copied_count;   /* of these, those whose records it copies at present */
+        bool is_over_limit;      /* in any pool, it copies more shards than `moving_percent` allows */
     } hosts[HOST_COUNT_MAX];
     unsigned run_counts[2]; /* by `is_change` */
     struct shard_run {

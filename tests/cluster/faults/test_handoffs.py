@@ -49,9 +49,14 @@ class BesideAFullHost(unittest.TestCase):
         self.hosts[host].set_quota(self.cluster.dir / f"{host}.conf", f"{quota_mib} MiB")
         wait_until(lambda: self.shown(host)["status"]["store"]["quota_bytes"] == quota_mib * MIB, 10, "the new quota")
 
+    def status(self):
+        return json.loads(self.cluster.reconfig("status", "--json").stdout)
+
     def shown(self, host):
-        return next(row for row in json.loads(self.cluster.reconfig("status", "--json").stdout)["hosts"]
-                    if row["id"] == host)  # fmt: skip
+        return next(row for row in self.status()["hosts"] if row["id"] == host)
+
+    def counted_by(self, host):
+        return sum(keys for _, keys, *_ in self.shown(host)["status"]["store"]["pool_usage"].values())
 
     def assert_readable_without(self, host):
         self.hosts[host].kill()
@@ -72,7 +77,9 @@ class BesideAFullHost(unittest.TestCase):
         self.assert_readable_without("s4")
 
     def test_a_change_is_refused_if_a_host_has_no_room_to_copy_the_small_values_of_one_shard(self):
-        self.start({"s1": 2, "s2": 64, "s3": 64}, count=1000, size=3000, transactional=True)
+        empty = '{ name = "empty"; prefix = "empty/"; code = "ec:2+1"; shards = 8; transactional = true; }'
+        self.start({"s1": 2, "s2": 64, "s3": 64}, count=1000, size=3000, transactional=True, more_pools=[empty])
+        wait_until(lambda: self.counted_by("s1") > 0, 30, "s1 has counted its keys")
         self.assertIn(b"s1 keeps two copies", must(self.cluster.reconfig("plan", "compact")).stderr)
         for has_map in False, True:
             if has_map:
@@ -83,27 +90,44 @@ class BesideAFullHost(unittest.TestCase):
                 self.assertEqual(re.findall(rb"(\w+) keeps two copies", result.stdout + result.stderr), [b"s1"])
         must(self.cluster.reconfig("plan", "compact"))
 
-    def peak_bytes(self, host, *command):
+    def peak_count(self, host, *command):
+        """The most registers that the host stores during the command. Its bytes also depend on checkpoints."""
         with concurrent.futures.ThreadPoolExecutor() as threads:
             change, peak = threads.submit(self.cluster.reconfig, *command), 0
-            while not change.done():
-                peak = max(peak, self.shown(host)["status"]["store"]["used_bytes"])
+            while concurrent.futures.wait([change], timeout=0.2).not_done:
+                peak = max(peak, self.shown(host)["status"]["store"]["register_count"])
         must(change.result())
         return peak
 
-    def test_a_full_member_with_small_values_stays_near_its_quota_during_a_change(self):
-        self.start({"s1": 64, "s2": 64, "s3": 64}, count=3000, size=3000, transactional=True, shards=16)
-        self.hosts["s1"].stop()  # After a checkpoint, the space in use is exact.
-        self.hosts["s1"].start()
-        wait_until(lambda: self.cluster.reconfig("status").returncode == 0, 30, "s1 serves")
-        quota_mib = self.shown("s1")["status"]["store"]["used_bytes"] // MIB
-        self.set_quota("s1", quota_mib)
+    def assert_changes_copy_less_than(self, share):
+        self.set_quota("s1", 1)
         with self.subTest("without a map"):
-            self.assertLess(self.peak_bytes("s1", "apply", "delta", 4), 1.45 * quota_mib * MIB)
+            self.assertLess(self.peak_count("s1", "apply", "delta", 4), (1 + share) * len(self.values))
         must(self.cluster.reconfig("auto-rebuild", "1h"))
         with self.subTest("with a map"):
-            self.assertLess(self.peak_bytes("s1", "apply", "delta", 5), 1.45 * quota_mib * MIB)
+            self.assertLess(self.peak_count("s1", "apply", "delta", 5), (1 + share) * len(self.values))
         self.assert_readable_without("s2")
+
+    @harness.slow
+    def test_a_full_member_with_small_values_stays_near_its_quota_during_a_change(self):
+        self.start({"s1": 64, "s2": 64, "s3": 64}, count=1500, size=3000, transactional=True, shards=20)
+        self.assert_changes_copy_less_than(0.3)
+
+    def test_pools_of_one_shard_take_turns_on_a_full_member(self):
+        pools = [f'{{ name = "p{i}"; prefix = "key{i}"; code = "ec:2+1"; transactional = true; }}' for i in range(1, 5)]
+        self.start({"s1": 64, "s2": 64, "s3": 64}, count=555, size=3000, transactional=True, more_pools=pools)
+        wait_until(lambda: self.counted_by("s1") == 555, 30, "s1 has counted all keys")
+        self.assert_changes_copy_less_than(0.6)
+
+    def test_keys_that_a_full_member_lacks_count_in_status_and_in_plans(self):
+        self.start({"s1": 4, "s2": 64, "s3": 64}, transactional=True)
+        wait_until(lambda: self.counted_by("s2") == self.counted_by("s3") == COUNT, 30, "s2 and s3 have counted")
+        wait_until(lambda: self.status()["pools"][0]["usage"]["keys"] == COUNT, 30, "status shows all keys")
+        result = self.replace("s3", COUNT // 2)
+        self.assertEqual(result.returncode, REFUSED, result.stderr)
+        self.assertRegex(result.stderr, rb"s4 has .* of free space, but needs about 12")
+        listed = json.loads(must(self.cluster.reconfig("pool", "list", "--json")).stdout)
+        self.assertEqual(listed["pools"][0]["registers"], COUNT)
 
     def test_hollow_handoffs_lower_the_tolerance_until_they_are_filled(self):
         self.start({"s1": 64, "s2": 64, "s3": 64})
