@@ -37,15 +37,27 @@ static bool merge_reply(struct backup *backup, const struct reply *reply, struct
     return true;
 }
 
+/* Without a map, the hosts of the cluster file may all have been replaced. The export has listed each shard. */
+static void add_hosts(struct backup *backup, struct direct *direct)
+{
+    const struct map *map = backup->map;
+    struct config config;
+    for (uint32_t shard = 0; !map_is_founded(map) && shard < backup->cluster->shard_count; shard++)
+        if (backup_known_config(backup, shard, &config))
+            for (unsigned i = 0; i < config.member_count; i++)
+                direct_host_at(direct, config.members[i].address, DIRECT_USUAL);
+    if (direct->host_count == 0)
+        for (unsigned i = 0; i < map->host_count; i++)
+            direct_add_host(direct, map->hosts[i].address, DIRECT_USUAL);
+}
+
 /* A change of the list is on a majority of the hosts. `*is_admin`: the client may read the list. */
 static bool read_list(struct backup *backup, struct allow_list **list, bool *is_admin)
 {
-    const struct map *map = backup->map;
     __attribute__((cleanup(direct_fini))) struct direct direct = {.port = backup->port};
-    for (unsigned i = 0; i < map->host_count; i++) {
-        direct_add_host(&direct, map->hosts[i].address, DIRECT_USUAL);
+    add_hosts(backup, &direct);
+    for (unsigned i = 0; i < direct.host_count; i++)
         direct_add(&direct, i, &(struct request){.kind = MESSAGE_ALLOW}, NULL);
-    }
     if (direct_run(&direct, port_now_ns(backup->port) + (uint64_t)backup->timeout_ms * MS) != AREG_OK)
         return backup_fail_memory(backup);
     unsigned answer_count = 0;
@@ -59,10 +71,10 @@ static bool read_list(struct backup *backup, struct allow_list **list, bool *is_
         answer_count++;
         is_fresh |= asked->reply.allow.is_fresh;
     }
-    if (*is_admin && !is_fresh && 2 * answer_count <= map->host_count && backup_tick(backup))
+    if (*is_admin && !is_fresh && 2 * answer_count <= direct.host_count && backup_tick(backup))
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
                        "only %u of %u hosts have shown their allow-list, so the export may lack its latest changes",
-                       answer_count, map->host_count);
+                       answer_count, direct.host_count);
     return backup_tick(backup);
 }
 
