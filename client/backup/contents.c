@@ -171,8 +171,12 @@ static void check_key(const struct reader *reader, const struct cluster_setup *s
                                             .value_bytes = shown_bytes(record->value, record->flags),
                                             .ttl_ms = record->ttl_ms,
                                             .tag = {record->tag.z, record->tag.w}};
+    /* A partial export may have the parts of a log without its head. The next complete one would seem to lack keys. */
+    struct slice name;
+    struct inner inner;
+    const bool is_stray = inner_parse(record->key, &name, &inner);
     struct areg_export_pool *pool =
-        kind == EXPORT_DEL ? NULL : take_pool(&reader->backup->report, pool_of(record, setup));
+        kind == EXPORT_DEL || is_stray ? NULL : take_pool(&reader->backup->report, pool_of(record, setup));
     if (pool && record->ttl_ms > 0)
         count_expiring_key(pool, record->ttl_ms);
     else if (pool)

@@ -31,15 +31,14 @@
 #define JOURNAL_NS_MIN UINT64_C(250000000)
 enum { JOURNAL_TIME_SHARE = 16 };
 
-/* The next file of the chain has what this one lacks, or lacks it, too. */
-static bool is_superseded(const struct importer *importer)
+bool import_is_superseded(const struct importer *importer)
 {
     return importer->has_more_files && !importer->keeps_existing;
 }
 
 void import_note(struct importer *importer)
 {
-    if (importer->reader.record.kind != EXPORT_LOST || !is_superseded(importer))
+    if (importer->reader.record.kind != EXPORT_LOST || !import_is_superseded(importer))
         contents_note_record(&importer->reader);
 }
 
@@ -348,7 +347,7 @@ static bool run(struct importer *importer, const struct import_request *request)
         contents_check(reader, request->each);
     else if (backup->port && (reader->has_more || report->damage_count == 0))
         import_all(importer);
-    if (!is_superseded(importer))
+    if (!import_is_superseded(importer))
         contents_note_end(reader, import_has_all_shards(importer));
     if (report->id == 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",

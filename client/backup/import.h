@@ -49,6 +49,8 @@ struct importer {
 
 /** Count the reader's record, which needs no write. */
 void import_note(struct importer *importer);
+/** Whether the next file of the chain has what this one lacks, or reports it. */
+bool import_is_superseded(const struct importer *importer);
 /** Whether the cluster must have a value for the reader's record already, because the file has none. */
 bool import_expects_value(const struct importer *importer);
 /** False: the reader's record would hide objects of S3, or be hidden. It is skipped, or the call has failed. */

@@ -400,11 +400,17 @@ static enum write_rule rule_of_head(const struct log_import *log)
     return log->access.error ? WRITE_ALWAYS : WRITE_ON_BASE;
 }
 
+/* For a head whose value is only in an earlier export. The import of that one has compared the two logs. */
+static bool has_earlier_head(const struct log_import *log)
+{
+    return log->is_untouched || log->is_kept || (log->present.has_value && log->importer->pool->follows_chain);
+}
+
 static bool import_head(struct log_import *log, const struct export_record *record)
 {
     if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST) {
         import_note(log->importer);
-        if (!log->present.has_value && !log->refusal && import_expects_value(log->importer))
+        if (!has_earlier_head(log) && !log->refusal && import_expects_value(log->importer))
             writes_skip_missing(&log->importer->writes, record);
         return true;
     }
@@ -527,7 +533,8 @@ static bool finish_log(struct log_import *log, const struct export_record *head,
     const bool is_imported = head && !log->refusal && !log->is_kept && head->kind != EXPORT_LOST;
     if (is_imported && !protect_needed(log, head->kind == EXPORT_SAME ? &log->present.decoded : &log->wanted.decoded))
         return false;
-    return delete_inner(log, flags, is_imported) && (is_skipped || check_result(log));
+    return delete_inner(log, flags, is_imported) &&
+           (is_skipped || import_is_superseded(log->importer) || check_result(log));
 }
 
 bool import_log(struct importer *importer)

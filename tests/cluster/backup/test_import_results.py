@@ -1,6 +1,5 @@
 """An import that exits with 0 has brought back what was asked for, and otherwise names a command that does."""
 
-import json
 import pathlib
 import unittest
 from typing import Any
@@ -8,6 +7,7 @@ from typing import Any
 import exports
 import harness
 import s3_harness
+import test_open_restore
 import test_parts
 from harness import must
 from library import areg
@@ -49,6 +49,14 @@ class Values(Case):
         self.assertEqual(self.client["key"], b"good")
         must(cluster.areg("import", later, "--key", "key", "--force"))
 
+    def test_a_trimmed_log_is_not_called_imported_from_a_file_without_its_records(self) -> None:
+        log = self.client.log("trimmed")
+        positions = [log.append(record) for record in test_parts.RECORDS]
+        later = export(self.cluster, "unchanged", "--since", export(self.cluster, "untrimmed"))
+        must(self.cluster.areg("import", later, "--key=trimmed", "--force"))
+        log.trim(positions[-1])
+        self.assert_fails(self.cluster.areg("import", later, "--key=trimmed", "--force"), ERROR, b"not written")
+
     def test_a_deletion_is_not_called_a_restored_key(self) -> None:
         cluster = self.cluster
         must(cluster.reconfig("pool", "create", "other", "--code=repl:1", "--shards=1", "--force"))
@@ -74,18 +82,35 @@ class Gaps(Case):
         old.kill("s2")
         partial, last = old.dir / "partial", old.dir / "last"
         for flags in ["-o", partial], ["-o", last, "--since", full]:
-            self.assertEqual(old.areg("export", "--partial", "--timeout", "1s", *flags).returncode, INCOMPLETE)
+            self.assertEqual(old.areg("export", "--partial", "--timeout", "3s", *flags).returncode, INCOMPLETE)
         lost = next(row["key"] for row in test_parts.listing(last) if row["state"] == "lost")
 
         new = self.enterContext(harness.Cluster(1, "repl:1", "gaps-filled", sync="none"))
         self.assert_fails(new.areg("import", last, "--key", lost, "--force"), ERROR, b"not written")
         self.assert_fails(new.areg("import", partial, "--prefix", "key"), INCOMPLETE, b"lacks data")
         self.assert_fails(new.reconfig("restore", partial, "--yes"), INCOMPLETE, b"--keep-existing")
-        self.assertFalse(json.loads(new.reconfig("status", "--json").stdout)["restore"]["open"])
+        self.assertIsNone(test_open_restore.open_command(new))
         must(new.areg("import", "--keep-existing", *chain))
         self.assertEqual(len(must(new.areg("ls")).stdout.splitlines()), len(values))
         self.assert_fails(new.areg("import", full, last, "--key", lost), INCOMPLETE, b"earlier file")
         self.assertNotIn(b"--keep-existing", new.reconfig("restore", full, last, "--yes").stderr)
+
+    def test_half_a_log_in_a_partial_file_fails_neither_the_next_backup_nor_the_restore(self) -> None:
+        old = self.enterContext(harness.Cluster(2, "repl:1", "holes", shards=2, sync="none", spare=False,
+                                                transactional=True))
+        must(old.areg("put", "key", "1"))
+        must(old.areg("backup", folder := old.dir / "nights"))
+        with areg.Client(old.seeds, timeout=30) as client:
+            for number in range(64):
+                client.log(f"log {number % 8}").append(bytes(100_000))
+        old.kill("s2")
+        self.assert_fails(old.areg("backup", folder, "--timeout=3s"), INCOMPLETE, b"no quorum")
+        old.start_hosts("s2")
+        must(old.areg("backup", folder))
+        new = self.enterContext(harness.Cluster(1, "repl:1", "holes-filled", sync="none", transactional=True))
+        must(new.reconfig("restore", folder, "--yes"))
+        with areg.Client(new.seeds, timeout=30) as client:
+            self.assertEqual([len(list(client.log(f"log {number}").read())) for number in range(8)], [8] * 8)
 
 
 class Buckets(Case):
