@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <libgen.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -134,6 +136,41 @@ static enum areg_error add_indexed(struct backup_files *files, const char *folde
             error = add(files, strdup(path), why);
     fclose(file);
     return error;
+}
+
+/* ---------------------------------------------------------------- the disk */
+
+/* Returns the length of the table's longest mount point at or above `path`; 0 for "/". SIZE_MAX: it is unreadable. */
+static size_t find_mount_point(const char *table_path, const char path[PATH_MAX])
+{
+    char line[4 * PATH_MAX];
+    struct mntent entry;
+    size_t found_bytes = 0;
+    FILE *table = setmntent(table_path, "re");
+    if (!table)
+        return SIZE_MAX;
+    while (getmntent_r(table, &entry, line, sizeof line)) {
+        size_t bytes = strlen(entry.mnt_dir);
+        while (bytes > 0 && entry.mnt_dir[bytes - 1] == '/')
+            bytes--;
+        if (strncmp(path, entry.mnt_dir, bytes) == 0 && (path[bytes] == '/' || path[bytes] == 0))
+            found_bytes = u64_max(found_bytes, bytes);
+    }
+    endmntent(table);
+    return found_bytes;
+}
+
+bool backup_folder_lacks_mount(const char *folder, char point[PATH_MAX])
+{
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", folder);
+    if (!realpath(folder, point) && !realpath(dirname(copy), point))
+        return false;
+    const size_t wanted_bytes = find_mount_point("/etc/fstab", point);
+    if (wanted_bytes == SIZE_MAX || wanted_bytes <= find_mount_point("/proc/self/mounts", point))
+        return false;
+    point[wanted_bytes] = 0;
+    return true;
 }
 
 /* ---------------------------------------------------------------- the files */

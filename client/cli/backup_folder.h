@@ -37,6 +37,9 @@ enum areg_error backup_files_add_next(struct backup_files *files, const char *fo
                                       const struct areg_backup_report *report, char why[WHY_TEXT_BYTES]) MUST_USE;
 bool backup_is_partial(const struct areg_backup_report *report);
 
+/** Whether /etc/fstab has a mount point at or above the folder, on which nothing is mounted. `point` gets it. */
+bool backup_folder_lacks_mount(const char *folder, char point[PATH_MAX]);
+
 /** Fill the zeroed `peaks`. False: the folder has no readable index. */
 bool backup_index_read(const char *folder, struct pool_peaks *peaks);
 /** AREG_EIO. */

@@ -325,8 +325,12 @@ static enum exit_code fail_unmounted(const struct job *job)
 static enum exit_code open_folder(struct job *job)
 {
     char why[WHY_TEXT_BYTES];
+    char point[PATH_MAX];
     if (job->metrics_path)
         backup_metrics_read(&job->metrics, job->metrics_path);
+    if (!job->is_forced && backup_folder_lacks_mount(job->folder, point))
+        return call_fail(job->call, EXIT_CODE_REFUSED,
+                         "%s is not mounted, so no export was added. Mount it, or remove it from /etc/fstab", point);
     const bool expects_files = !job->is_forced && backup_metrics_are_of(&job->metrics, job->folder);
     if (expects_files && (access(job->folder, F_OK) != 0 || backup_metrics_miss_mount(&job->metrics, job->folder)))
         return fail_unmounted(job);
@@ -395,7 +399,8 @@ const struct command command_backup = {
         "A new chain begins when the newest one is long enough, or has a damaged or missing file. After a complete\n"
         "export, the oldest chains are deleted. The timer areg-backup runs this command every night.\n\n"
         "An export is refused if it is of another cluster or of a half-restored one, lacks the last one's set-up,\n"
-        "or if a pool has vanished or lost most of its data. With --metrics, an unmounted folder is refused, too.\n\n"
+        "or if a pool has vanished or lost most of its data. An unmounted folder is refused, too, if /etc/fstab or\n"
+        "the file of --metrics shows its disk.\n\n"
         "To restore the newest chain, give FOLDER to \"areg import\" or \"areg-reconfig restore\".\n\n"
         "Exit code: 0 done, 5 the folder is in use, 9 the export was refused, 12 it was added, but lacks shards,\n"
         "registers or an instant, so no chain was deleted. After any other exit code, the chains are as before.",

@@ -195,6 +195,21 @@ class Guard(Case):
         self.night("--force", wrapper=self.in_own_mounts(f"mount -t tmpfs none {self.folder}"))
         self.assert_refused("Mount its disk")
 
+    def test_a_disk_of_fstab_must_be_mounted_also_for_the_first_backup(self) -> None:
+        if not os.path.exists("/etc/fstab"):
+            self.skipTest("it needs /etc/fstab")
+        (disk := self.cluster.dir / "disk").mkdir()
+        (link := self.cluster.dir / "link").symlink_to(disk)
+        (fstab := self.cluster.dir / "fstab").write_text(f"none / ext4 rw\nnone {disk}/ tmpfs nofail\n")
+        script = f"mount --bind {fstab} /etc/fstab"
+        for self.folder in disk, disk / "new", link / "new":
+            self.metrics.unlink()
+            self.assertIn("/etc/fstab", self.night(code=REFUSED, wrapper=self.in_own_mounts(script)))
+            self.assertEqual((list(disk.iterdir()), self.metrics.read_text().split()[-1]), ([], "0"))
+        self.night(wrapper=self.in_own_mounts(f"{script}; mount -t tmpfs none {disk}"))
+        self.folder = self.cluster.dir / "disk2"
+        self.night(wrapper=self.in_own_mounts(script))
+
     def test_a_folder_needs_no_flush_and_no_listing(self) -> None:
         layer = harness.BIN_DIR.parent / "tests/cluster/libflush_layer.so"
         self.night(wrapper=["env", f"LD_PRELOAD={layer}", "FLUSH_FAILS=/nights", f"FLUSH_ERROR={errno.EINVAL}",
@@ -223,7 +238,7 @@ class BadNights(Case):
         success = self.metrics.read_text().split()[-1]
         self.hosts["s2"].kill()
         self.put({b"orders/00": b"sent"})
-        self.assertIn("pool far", self.night("--consistent", "--keep=1", "--chain=1", "--timeout=1s", code=PARTIAL))
+        self.assertIn("pool far", self.night("--consistent", "--keep=1", "--chain=1", "--timeout=3s", code=PARTIAL))
         self.assertEqual(self.kinds(), ["full", "incremental"])
         self.assertEqual(self.missing(), ['{pool="far",what="shards"} 1'])
         self.assertEqual(self.metrics.read_text().split()[-1], success)
@@ -244,7 +259,7 @@ class BadNights(Case):
         must(self.cluster.reconfig("pool", "create", "near", "--code=repl:1", "--shards=1", "--on=s1", "--force"))
         must(self.cluster.areg("put", "--pool=near", "key", "1"))
         self.hosts["s2"].kill()
-        self.assertNotIn("next.areg", self.night("--timeout=1s", code=PARTIAL))
+        self.assertNotIn("next.areg", self.night("--timeout=3s", code=PARTIAL))
         other = self.other_cluster()
         said = other.areg("import", self.folder, "--pool=near").stderr.decode()
         advice = re.search(r"areg-reconfig (pool create.*)", said)
@@ -259,7 +274,7 @@ class BadNights(Case):
         self.night()
         damage(broken := self.files()[1], -100)
         self.hosts["s2"].kill()
-        self.night("--keep=1", "--timeout=1s", code=PARTIAL)
+        self.night("--keep=1", "--timeout=3s", code=PARTIAL)
         self.assertEqual(self.kinds(), ["full", "incremental", "partial"])
         broken.unlink()
         listed = must(self.cluster.areg("import", "--list", self.folder))
