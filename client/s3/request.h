@@ -58,7 +58,7 @@ struct writer {
 
 /** See operations/copy.c. */
 struct copy {
-    enum { COPY_WRITES, COPY_HASHES, COPY_SAMPLES } mode; /* what it does with the source's data */
+    enum { COPY_WRITES, COPY_HASHES, COPY_SAMPLES } mode; /* how the source's data is used */
     enum algorithm algorithm;                             /* that the request names */
     uint64_t conflict_ns;                                 /* for request_back_off() */
 };

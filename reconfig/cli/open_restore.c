@@ -21,8 +21,7 @@ static bool can_read_journal(const struct cluster_view *view)
     return !role_is_limited(hosts_role(view->hosts, view->host_count));
 }
 
-/* False: it is unknown whether one is open. */
-static bool find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state)
+bool open_restore_find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state)
 {
     const uint64_t timeout_ns = u64_min(inquiry_replies_ns(admin->inquiry), 2 * SECOND);
     const struct settings_register from = {admin->inquiry->port, view->shards.map, timeout_ns};
@@ -39,31 +38,26 @@ static bool find(const struct admin *admin, const struct cluster_view *view, str
     return !import_find_open(admin->client, (uint32_t)(timeout_ns / MS), state) && (!error || state->is_open);
 }
 
-bool open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status)
+void open_restore_print(FILE *to, const struct restore_state *state)
 {
-    struct restore_state state;
-    const bool is_open = find(admin, &status->view, &state) && state.is_open;
-    if (is_open)
-        fprintf(to,
-                "warning: the %s of export %016" PRIx64 " is unfinished, so the cluster is half restored, and backups "
-                "are refused\n  unless it still runs, repeat its command; or keep the data as it is: areg-reconfig "
-                "restore --abandon\n",
-                state.is_import ? "import" : "restore", state.open_id);
-    return is_open;
+    fprintf(to,
+            "warning: the %s of export %016" PRIx64 " is unfinished, so the cluster is half restored, and backups "
+            "are refused\n  unless it still runs, repeat its command; or keep the data as it is: areg-reconfig "
+            "restore --abandon\n",
+            state->is_import ? "import" : "restore", state->open_id);
 }
 
-void open_restore_print_json(struct json_writer *json, const struct admin *admin, const struct cluster_status *status)
+void open_restore_print_json(struct json_writer *json, const struct restore_state *state)
 {
-    struct restore_state state;
-    if (!find(admin, &status->view, &state)) {
+    if (!state) {
         json_null(json, "restore");
         return;
     }
     json_begin_object(json, "restore");
-    json_bool(json, "open", state.is_open);
-    if (state.is_open) {
-        json_string(json, "command", state.is_import ? "import" : "restore");
-        json_hex(json, "export", state.open_id);
+    json_bool(json, "open", state->is_open);
+    if (state->is_open) {
+        json_string(json, "command", state->is_import ? "import" : "restore");
+        json_hex(json, "export", state->open_id);
     }
     json_end_object(json);
 }

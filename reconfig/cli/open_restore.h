@@ -6,8 +6,11 @@
 #include "core/text/json_writer.h"
 #include "reconfig/run/cluster_status.h"
 
-/** Each asks the cluster. A restore is found also without a quorum. The first returns whether one is open. */
-bool open_restore_print(FILE *to, const struct admin *admin, const struct cluster_status *status);
-void open_restore_print_json(struct json_writer *json, const struct admin *admin, const struct cluster_status *status);
+/** Ask the cluster. A restore is found also without a quorum. False: it is unknown whether one is open. */
+bool open_restore_find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state);
+/** `state` must be open. */
+void open_restore_print(FILE *to, const struct restore_state *state);
+/** `state` is NULL if it is unknown. */
+void open_restore_print_json(struct json_writer *json, const struct restore_state *state);
 
 #endif

@@ -88,6 +88,7 @@ enum exit_code restore_plan(struct restore *restore)
     }
     for (unsigned i = 0; !code && i < map->pool_count; i++)
         restore->has_data |= usage_of(&view, &map->pools[i].pool).key_count > 0;
+    restore->founds_map = !code && map->serial == 0;
     view_drop(&view);
     map_unref(map);
     if (!code)

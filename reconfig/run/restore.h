@@ -44,6 +44,7 @@ struct restore {
 
     unsigned host_count;
     uint64_t open_id;     /* the `export_id` of a restore that is open already; 0: none */
+    bool founds_map;      /* the cluster has no map yet */
     bool closes;          /* the cluster admits clients without a key, and the exported one did not */
     bool changes_own_key; /* there is a KEY_STEP_OWN */
     bool has_data;        /* the cluster is not empty */
@@ -58,7 +59,7 @@ enum exit_code restore_begin(struct restore *restore) MUST_USE;
 /** Compact the transactional pools, so that tokens keep rising. Then store the allow-list and the settings. */
 enum exit_code restore_finish(struct restore *restore) MUST_USE;
 void restore_fini(struct restore *restore);
-/** Close an open restore, and leave the cluster as it is. `*open_id`: of its export; 0: there was none. */
+/** Clear the mark of an open restore, and change nothing else. `*open_id` gets its export's id, or 0 without one. */
 enum exit_code restore_abandon(struct admin *admin, uint64_t *open_id) MUST_USE;
 
 /* For restore.c, in restore_keys.c. */

@@ -183,6 +183,8 @@ static void print_plan(const struct restore *restore)
         puts("warning: the export has an allow-list, but this command has no key, so it restores none");
     if (restore->closes)
         puts("security: closes the cluster to clients without a key");
+    if (restore->founds_map)
+        puts("map: will be founded, which cannot be undone; \"areg import\" restores only the data, without a map");
     print_settings(&setup->settings);
     if (setup->rebuild_after_s > 0)
         printf("automatic rebuild: on, after %s\n", units_print_age(setup->rebuild_after_s, time));

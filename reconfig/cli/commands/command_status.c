@@ -196,7 +196,8 @@ static void print_late_expiry(const struct host_asked *latest)
                latest->status.expiry_late_s.value, latest->id.text);
 }
 
-static void print_text_status(const struct admin *admin, const struct cluster_status *status)
+static void print_text_status(const struct admin *admin, const struct cluster_status *status,
+                              const struct restore_state *restore)
 {
     const struct cluster_view *view = &status->view;
     const struct call *call = admin->call;
@@ -213,7 +214,9 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
     capacity_print_warning(to, view);
     print_stuck_intent(to, view);
-    const bool is_half_restored = open_restore_print(to, admin, status);
+    const bool is_half_restored = restore && restore->is_open;
+    if (is_half_restored)
+        open_restore_print(to, restore);
     bool has_command = hinted_close(&hinted);
     print_hosts_without_map(view);
     print_late_expiry(status->late_host);
@@ -227,7 +230,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
                role_name(hosts_role(view->hosts, view->host_count)));
     printf("%s %s: %s%s\n", admin->inquiry->pool ? "pool" : "cluster",
            admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
-           health_word(status->health, findings_is_only_full(view)), is_half_restored ? ", but half restored" : "");
+           health_word(status->health, findings_is_only_full(view)), is_half_restored ? ", half restored" : "");
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -314,7 +317,8 @@ static void print_map_json(struct json_writer *json, const struct cluster_view *
     json_end_object(json);
 }
 
-static void print_json_status(const struct admin *admin, const struct cluster_status *status)
+static void print_json_status(const struct admin *admin, const struct cluster_status *status,
+                              const struct restore_state *restore)
 {
     const struct cluster_view *view = &status->view;
     struct json_writer json = json_begin_document(stdout);
@@ -336,19 +340,20 @@ static void print_json_status(const struct admin *admin, const struct cluster_st
         rebuild_print_json(&json, "auto_rebuild", view);
     census_print_json(&json, view, &status->census);
     print_security_json(&json, status);
-    open_restore_print_json(&json, admin, status);
+    open_restore_print_json(&json, restore);
     next_step_write_json(&json, "next", admin->call, &status->next);
     char digest[CONFIG_ID_TEXT_BYTES];
     json_string(&json, "genesis", config_id_print(admin->inquiry->cluster->digest, digest));
     json_end_document(&json);
 }
 
-static void show_status(const struct admin *admin, const struct cluster_status *status)
+static void show_status(const struct admin *admin, const struct cluster_status *status,
+                        const struct restore_state *restore)
 {
     admin->call->hint->values[HINT_POOL] = admin->pool_name;
     if (view_has_limited_key(&status->view))
         admin->call->hint->values[HINT_SECRET] = NULL; /* The suggested commands would be denied. */
-    (admin->call->flags.json ? print_json_status : print_text_status)(admin, status);
+    (admin->call->flags.json ? print_json_status : print_text_status)(admin, status, restore);
 }
 
 static enum exit_code run_status(struct call *call)
@@ -362,7 +367,11 @@ static enum exit_code run_status(struct call *call)
     struct cluster_status status;
     code = cluster_status_take(admin, &status);
     if (!code) {
-        show_status(admin, &status);
+        struct restore_state restore;
+        const bool is_known = open_restore_find(admin, &status.view, &restore);
+        if (restore.is_open && status.health == HEALTH_GOOD)
+            status.health = HEALTH_DEGRADED;
+        show_status(admin, &status, is_known ? &restore : NULL);
         code = health_exit_code(status.health);
     }
     view_drop(&status.view);
@@ -381,9 +390,10 @@ const struct command command_status = {
         "hosts have found to be damaged or missing. Also show lost values (with --verbose also others that lack\n"
         "fragments), the last scrub, and whether the cluster is open to everybody. If something needs an admin, the\n"
         "line \"next\" names the step that keeps the most data.\n\n"
-        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, or lacks fragments), 11 at risk\n"
-        "(the next failure may stop reads or writes, or lose a value), 12 unavailable (something cannot be read or\n"
-        "written now, lost values included) or full. For all others see areg-reconfig --help.",
+        "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, lacks fragments, or is half\n"
+        "restored), 11 at risk (the next failure may stop reads or writes, or lose a value), 12 unavailable\n"
+        "(something cannot be read or written now, lost values included) or full. For all others see\n"
+        "areg-reconfig --help.",
     .examples = "  areg-reconfig status\n"
                 "  areg-reconfig status meta\n"
                 "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",

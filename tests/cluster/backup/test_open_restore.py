@@ -15,13 +15,19 @@ import harness
 import test_restore
 from harness import must
 
-USAGE, CONFLICT, DENIED, REFUSED = 2, 5, 7, 9
+USAGE, CONFLICT, DENIED, REFUSED, DEGRADED = 2, 5, 7, 9, 10
 
 
-def status_of(cluster: Any) -> Any:
-    result = cluster.reconfig("status", "--json")
-    assert result.stdout, result
-    return json.loads(result.stdout)
+def status_of(cluster: Any, field: str = "health") -> Any:
+    """On a busy machine, status may give up before it knows that field."""
+    status: dict[str, Any] = {}
+
+    def is_known() -> bool:
+        status.update(json.loads(cluster.reconfig("status", "--json").stdout or "{}"))
+        return bool(status.get(field))
+
+    harness.wait_until(is_known, 60, f"status shows {field}")
+    return status
 
 
 def two_nights(cluster: Any) -> pathlib.Path:
@@ -54,7 +60,7 @@ def stop_after_first_file(cluster: Any, command: str, folder: pathlib.Path) -> N
 
 
 def open_command(cluster: Any) -> str | None:
-    return status_of(cluster)["restore"].get("command")
+    return status_of(cluster, "restore")["restore"].get("command")
 
 
 class Unfinished(unittest.TestCase):
@@ -71,7 +77,8 @@ class Unfinished(unittest.TestCase):
 
     def assert_open(self, cluster: Any, command: str) -> None:
         self.assertEqual(open_command(cluster), command)
-        self.assertRegex(cluster.reconfig("status").stdout, rb"(?s)half restored.*--abandon.*, but half restored\n$")
+        warning = re.compile(rb"(?s)half restored.*--abandon.*, half restored\n$")
+        harness.wait_until(lambda: warning.search(cluster.reconfig("status").stdout), 60, "status warns")
         result = cluster.areg("backup", cluster.dir / "other", "--force")
         self.assertEqual((result.returncode, b"--abandon" in result.stderr), (REFUSED, True), result)
 
@@ -98,6 +105,17 @@ class Unfinished(unittest.TestCase):
             self.assert_open(cluster, "import")
         must(cluster.areg("import", self.folder))
         self.assert_closed(cluster)
+
+    def test_the_plan_announces_the_map_and_the_cluster_is_degraded_until_the_end(self) -> None:
+        cluster = self.enterContext(harness.Cluster(3, "repl:3", "half-degraded", sync="none", spare=False))
+        folder = two_nights(cluster)
+        must(cluster.areg("del", "second"))
+        self.assertIn(b"map: will be founded", cluster.reconfig("restore", folder).stdout)
+        stop_after_first_file(cluster, "restore", folder)
+        harness.wait_until(lambda: cluster.reconfig("status").returncode == DEGRADED, 60, "status is degraded")
+        self.assertNotEqual(status_of(cluster)["health"], "healthy")
+        self.assertNotIn(b"founded", must(cluster.reconfig("restore", folder, "--yes")).stdout)
+        harness.wait_until(lambda: cluster.reconfig("status").returncode == 0, 60, "status is healthy")
 
     def test_either_can_be_abandoned(self) -> None:
         for command in "restore", "import":
@@ -174,6 +192,14 @@ class OlderFolders(unittest.TestCase):
         must(site.reconfig("allow", "add", "early", harness.public_key(site.dir, "early"), "--role", "write"))
         warned = [line for line in site.reconfig("restore", folder).stdout.splitlines() if b"stop its" in line]
         self.assertEqual([b"early" in line for line in warned], [True])
+
+    def test_an_export_has_the_removals_although_no_host_of_the_cluster_file_is_left(self) -> None:
+        old = self.enterContext(harness.Cluster(1, "repl:1", "replaced", sync="none", secure=True))
+        must(old.reconfig("allow", "add", "thief", harness.keygen(old.dir, "thief"), "--role", "write"))
+        must(old.reconfig("apply", "replace", "s1", *old.add_hosts("s2"), "--force"))
+        must(old.reconfig("allow", "del", "thief"))
+        old.kill("s1")
+        self.assertRegex(self.site.reconfig("restore", two_nights(old)).stdout, rb"refuse .* thief")
 
     def give_host(self, name: str, old_key: str) -> None:
         site = self.site
