@@ -57,10 +57,15 @@ bool site_is_intact(const struct site_pool *pool, unsigned key_index, struct sli
            (ttl_ms > 0) == has_ttl(pool, value.bytes) && ttl_ms <= TTL_MS;
 }
 
+struct slice site_key_name(unsigned key_index)
+{
+    return slice_borrow(key_names[key_index], strlen(key_names[key_index]));
+}
+
 int site_key_index(struct slice name)
 {
     for (int i = 0; i < SITE_KEY_COUNT; i++)
-        if (slice_equal(name, slice_borrow(key_names[i], strlen(key_names[i]))))
+        if (slice_equal(name, site_key_name((unsigned)i)))
             return i;
     return -1;
 }
@@ -552,11 +557,17 @@ static void check_lock(struct site *site, const struct site_pool *pool)
     end_final(site, call, false);
 }
 
-void site_check(struct site *site)
+void site_check_keys(struct site *site)
 {
-    for (const struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++) {
+    for (const struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++)
         for (unsigned i = 0; i < SITE_KEY_COUNT && !site->sim->is_broken; i++)
             check_key(site, pool, i);
+}
+
+void site_check(struct site *site)
+{
+    site_check_keys(site);
+    for (const struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++) {
         if (!has_log(pool) || site->sim->is_broken)
             continue;
         check_log(site, pool);

@@ -123,14 +123,33 @@ static uint64_t wall_ns(const struct port *port)
     return process->wall_offset_ns + process->port.sim->now_ns;
 }
 
+static enum areg_error submit_to_port(struct port *port, const struct client_op *request, struct port_op *op)
+{
+    struct backup_process *process = (struct backup_process *)port;
+    struct shard_outage *outage = &process->outage;
+    struct client_op own = *request;
+    const bool is_by_key = own.kind <= CLIENT_DEL && !own.is_in_shard;
+    const uint32_t shard = is_by_key ? (uint32_t)cluster_shard_of_key(&process->port.sim->cluster, own.key) : own.shard;
+    if (outage->ops_left > 0) {
+        outage->ops_left--;
+    } else if (outage->shard_mask >> shard % 63 & 1) {
+        own.deadline_ns = port_now_ns(port) + 1;
+        own.stall_ns = 0;
+    }
+    return process->base_driver->submit(port, &own, op);
+}
+
 void backup_process_open(struct backup_process *process, struct sim *sim, uint32_t client_index,
                          uint64_t wall_offset_ns)
 {
     sim_port_open(&process->port, sim, client_index);
-    process->port_driver = *process->port.port.driver;
+    process->base_driver = process->port.port.driver;
+    process->port_driver = *process->base_driver;
+    process->port_driver.submit = submit_to_port;
     process->port_driver.wall_ns = wall_ns;
     process->port.port.driver = &process->port_driver;
     process->wall_offset_ns = wall_offset_ns;
+    process->outage = (struct shard_outage){0};
     process->calls = NULL;
 }
 
@@ -214,7 +233,10 @@ static bool move_in_spool(struct spool *spool, struct spool_part part, uint64_t 
 
 static bool append_to_spool(struct spool *spool, struct slice bytes)
 {
-    return append(&((struct memory_spool *)spool)->output.sink, bytes);
+    struct memory_spool *own = (struct memory_spool *)spool;
+    if (own->limited && own->output.file.bytes + bytes.bytes > own->bytes_max)
+        return backup_fail(own->limited, AREG_EIO, "the temporary file is full");
+    return append(&own->output.sink, bytes);
 }
 
 static bool read_spool(struct spool *spool, uint64_t offset, uint8_t *to, size_t bytes)

@@ -23,12 +23,14 @@ enum {
        number. */
     KILL_TICK_COUNT_MAX = 2000,
     TICK_COUNT_MAX = 200 * 1000,
+    OUTAGE_OP_COUNT_MAX = 100,
 };
 
 /** What a file has about one pool, together with the files before it. */
 struct pool_image {
     uint32_t values[SITE_KEY_COUNT];
     bool is_written[SITE_KEY_COUNT]; /* by this file */
+    bool is_lost[SITE_KEY_COUNT];    /* this file could not read it, so the value is that of the earlier ones */
     bool has_lock;
     bool has_queue;
     struct site_marks marks; /* without the token */
@@ -36,6 +38,7 @@ struct pool_image {
 
 struct chain_link {
     struct memory_file file;
+    bool has_gaps; /* it lacks shards or registers */
     struct pool_image pools[SITE_POOL_COUNT_MAX];
 };
 
@@ -55,6 +58,7 @@ struct operator_state {
     struct complaints queues[SITE_POOL_COUNT_MAX];
     bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
     bool must_repeat;       /* it has met an abandoned write, and no client works that could disturb it again */
+    bool may_have_holes;    /* the running import ends the chain with a file that has gaps */
     unsigned link_count;
     struct chain_link chain[CHAIN_COUNT_MAX];
 };
@@ -76,6 +80,8 @@ static void take_value(const struct site *site, const struct site_pool *pool, co
 {
     const bool is_object = record->flags & EXPORT_OBJECTS;
     const int index = site_key_index(shown_key(record->key, is_object));
+    if (index >= 0)
+        image->is_lost[index] = record->kind == EXPORT_LOST;
     if (index < 0 || (record->kind != EXPORT_PUT && record->kind != EXPORT_DEL))
         return;
     struct object_name name = {0};
@@ -131,8 +137,35 @@ static void drop_chain(struct operator_state *state)
     memset(state->chain, 0, sizeof state->chain);
 }
 
-/* Add the file to the chain, and check B1. `before` has the marks of each pool when the export began. */
-static void add_link(struct operator_state *state, struct memory_file file, uint64_t begin_ns,
+static bool is_in_missing_shard(struct backup *export, const struct site_pool *pool, struct slice name)
+{
+    struct key_copy room;
+    export->pool = pool->pool;
+    return backup_misses_key(export, backup_key_prefix(&pool->pool, name, &room));
+}
+
+/* B1, for the last link. The record of a lost object takes back the one before it. */
+static void check_values(struct operator_state *state, struct backup *export, unsigned pool_index, uint64_t begin_ns)
+{
+    struct chain_link *link = &state->chain[state->link_count - 1];
+    const struct site_pool *pool = &state->site->pools[pool_index];
+    struct pool_image *image = &link->pools[pool_index];
+    for (unsigned i = 0; i < SITE_KEY_COUNT; i++) {
+        const bool is_omitted = !image->is_written[i] && image->values[i] == 0;
+        if (image->is_lost[i] && link->has_gaps) {
+            image->values[i] = link > state->chain ? link[-1].pools[pool_index].values[i] : 0;
+            image->is_written[i] = false;
+        } else if (!site_may_have(&pool->keys[i], image->values[i], begin_ns) &&
+                   !(is_omitted && is_in_missing_shard(export, pool, site_key_name(i)))) {
+            broken(state->site->sim, "B1",
+                   "export %u has value %u (0: none) for key %u in pool \"%s\", which it did not have",
+                   state->link_count, image->values[i], i, pool->pool.name);
+        }
+    }
+}
+
+/* Add the file to the chain, and check it. `before` has the marks of each pool when the export began. */
+static void add_link(struct operator_state *state, struct backup *export, struct memory_file file, uint64_t begin_ns,
                      const struct site_marks before[])
 {
     const struct site *site = state->site;
@@ -140,18 +173,17 @@ static void add_link(struct operator_state *state, struct memory_file file, uint
     if (state->link_count++ > 0)
         *link = link[-1];
     link->file = file;
-    for (unsigned i = 0; i < site->pool_count; i++)
+    link->has_gaps = export->report.missing_shard_count > 0 || export->report.unreadable_count > 0;
+    for (unsigned i = 0; i < site->pool_count; i++) {
         memset(link->pools[i].is_written, 0, sizeof link->pools[i].is_written);
+        memset(link->pools[i].is_lost, 0, sizeof link->pools[i].is_lost);
+    }
     read_file(site, link);
     for (unsigned i = 0; i < site->pool_count; i++) {
         const struct site_pool *pool = &site->pools[i];
         struct pool_image *image = &link->pools[i];
-        for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
-            if (!site_may_have(&pool->keys[j], image->values[j], begin_ns))
-                broken(site->sim, "B1",
-                       "export %u has value %u (0: none) for key %u in pool \"%s\", which it did not have",
-                       state->link_count, image->values[j], j, pool->pool.name);
-        if (image->marks.log_last < before[i].log_last)
+        check_values(state, export, i, begin_ns);
+        if (image->marks.log_last < before[i].log_last && !link->has_gaps)
             broken(site->sim, "B1", "in export %u, the log ends at %" PRIu64 ", but %" PRIu64 " was known before",
                    state->link_count, image->marks.log_last, before[i].log_last);
         image->marks.log_trimmed = pool->marks.log_trimmed;
@@ -183,6 +215,8 @@ static void take_problem(const struct areg_problem *problem, void *arg)
     struct operator_state *state = arg;
     struct sim *sim = state->site->sim;
     trace_note(sim, "problem: %s", problem->detail);
+    if (state->may_have_holes)
+        return;
     if (state->site->is_harmed)
         note_complaint(state, problem);
     else if (strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head") ||
@@ -238,6 +272,23 @@ static struct slice draw_salvage(struct sim *sim, const struct memory_file *file
     return slice_borrow(file->at, u64_min(file->bytes, draw_between(sim, 0, 2 * file->bytes)));
 }
 
+static bool has_partial_exports(const struct sim_options *options)
+{
+    return options->seed % 4 == 3 && !options->has_disaster && !options->has_map_disaster;
+}
+
+/* The last export of a chain is mostly spared, because only then can logs be checked. */
+static void plan_obstacles(struct operator_state *state, struct backup *export, struct memory_spool *spool)
+{
+    struct sim *sim = state->site->sim;
+    if (random_below(&sim->random, 4) < (state->link_count + 1 < CHAIN_COUNT_MAX ? 3u : 1u)) {
+        state->process.outage.shard_mask = random_next(&sim->random);
+        state->process.outage.ops_left = draw_scale(sim, 1, OUTAGE_OP_COUNT_MAX);
+    }
+    spool->limited = random_below(&sim->random, 2) ? export : NULL;
+    spool->bytes_max = draw_scale(sim, 1, SITE_VALUE_BYTES_MAX);
+}
+
 static bool try_export(struct operator_state *state, unsigned try_count)
 {
     struct site *site = state->site;
@@ -258,22 +309,26 @@ static bool try_export(struct operator_state *state, unsigned try_count)
     struct memory_source earlier_again = earlier;
     struct memory_spool spool = memory_spool_create();
     const bool is_consistent = sim->options.has_instants;
+    const bool is_partial = has_partial_exports(&sim->options) && try_count < STORMY_TRY_COUNT;
+    if (is_partial)
+        plan_obstacles(state, &command.backup, &spool);
     backup_export(&command.backup,
                   &(struct export_request){.prefix = slice_borrow(SITE_PREFIX, strlen(SITE_PREFIX)),
                                            .earlier = is_full ? NULL : &earlier.source,
                                            .sink = &output.sink,
+                                           .is_partial = is_partial,
                                            .spool = is_consistent ? &spool.spool : NULL,
                                            .earlier_again = is_consistent && !is_full ? &earlier_again.source : NULL});
     free(spool.output.file.at);
-    const bool is_done = command.backup.error == AREG_OK;
+    const bool is_done = command.backup.error == AREG_OK || (is_partial && command.backup.error == AREG_ECORRUPT);
     workload_count(&sim->report->backups.exports, command.backup.error);
-    end_command(state, &command, "export", try_count, is_done);
     if (is_done && is_full)
         drop_chain(state);
     if (is_done)
-        add_link(state, output.file, begin_ns, before);
+        add_link(state, &command.backup, output.file, begin_ns, before);
     else
         free(output.file.at);
+    end_command(state, &command, "export", try_count, is_done);
     return is_done;
 }
 
@@ -314,10 +369,12 @@ static bool run_import(struct operator_state *state, const struct chain_link *li
     if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
         input.slow_port = &state->process.port;
     state->running = &command.backup;
+    state->may_have_holes = link->has_gaps && !(flags & AREG_IMPORT_MORE_FILES);
     backup_import(&command.backup, &(struct import_request){.source = &input.source, .flags = flags});
     const enum areg_error error = command.backup.error;
-    const bool has_skipped = (error == AREG_ESTALE || (error == AREG_ECORRUPT && state->site->is_harmed)) &&
-                             command.backup.report.skipped_count > 0;
+    const bool has_skipped =
+        (error == AREG_ESTALE || (error == AREG_ECORRUPT && (state->site->is_harmed || state->may_have_holes))) &&
+        command.backup.report.skipped_count > 0;
     const bool is_final = state->site == state->origin ? !state->must_repeat : !state->has_doubtful_skip;
     const bool is_done = !error || (has_skipped && is_final);
     workload_count(&sim->report->backups.imports, error);
@@ -338,6 +395,54 @@ static void import(struct operator_state *state, const struct chain_link *link, 
         is_done = run_import(state, link, try_count, flags);
         note_import(site, link, (struct site_write){0, begin_ns, is_done ? sim->now_ns : UINT64_MAX}, flags);
     }
+}
+
+/* ---------------------------------------------------------------- restoring one key */
+
+/* Without faults: import a key from the files that begin at `first`. Returns whether that has succeeded. */
+static bool import_key(struct operator_state *state, unsigned key_index, const struct chain_link *first)
+{
+    struct site *site = state->site;
+    const struct chain_link *last = &state->chain[state->link_count - 1];
+    const struct slice name = site_key_name(key_index);
+    const struct areg_key key = {.key = name.at, .key_bytes = name.bytes};
+    const uint64_t begin_ns = site->sim->now_ns;
+    enum areg_error error = AREG_OK;
+    for (const struct chain_link *link = first; link <= last && !error; link++) {
+        struct sim_backup command = begin_command(state, STORMY_TRY_COUNT);
+        struct memory_source input = memory_source_of(bytes_of(&link->file));
+        const uint64_t flags = (link == first ? AREG_IMPORT_FORCE : 0) | (link < last ? AREG_IMPORT_MORE_FILES : 0);
+        backup_import(&command.backup, &(struct import_request){.source = &input.source,
+                                                                .flags = flags,
+                                                                .selection = {.keys = &key, .key_count = 1}});
+        error = command.backup.error == AREG_ENOTFOUND ? AREG_OK : command.backup.error;
+        end_command(state, &command, "import of one key", STORMY_TRY_COUNT, !error);
+        for (unsigned i = 0; i < site->pool_count; i++) {
+            const uint32_t value = link->pools[i].values[key_index];
+            const uint64_t end_ns = error ? UINT64_MAX : site->sim->now_ns;
+            if (link->pools[i].is_written[key_index] || (link == last && !error && value > 0))
+                site_add_write(&site->pools[i].keys[key_index], (struct site_write){value, begin_ns, end_ns});
+        }
+    }
+    return !error;
+}
+
+/* The last file may lack the value. Then its import must fail, and the advised one of the whole chain must succeed. */
+static void restore_one_key(struct operator_state *state)
+{
+    struct sim *sim = state->site->sim;
+    const struct chain_link *last = &state->chain[state->link_count - 1];
+    const struct pool_image *image = &last->pools[random_below(&sim->random, state->site->pool_count)];
+    unsigned key_index = 0;
+    while (key_index + 1 < SITE_KEY_COUNT && (image->is_written[key_index] || image->values[key_index] == 0))
+        key_index++;
+    site_work(state->site, (uint32_t)draw_between(sim, 0, 32));
+    bool is_done = import_key(state, key_index, last);
+    for (unsigned i = 0; i < CALM_TRY_COUNT && !is_done && !sim->is_broken; i++)
+        is_done = import_key(state, key_index, state->chain);
+    if (!is_done)
+        broken(sim, "liveness", "the import of key %u fails with the whole chain", key_index);
+    site_check_keys(state->site);
 }
 
 /* ---------------------------------------------------------------- a run */
@@ -375,8 +480,10 @@ static void expect_marks(struct site *site, const struct site *origin, const str
 static void import_chain(struct operator_state *state)
 {
     for (const struct chain_link *link = state->chain; link < state->chain + state->link_count; link++) {
-        import(state, link, 0);
-        expect_marks(state->site, state->origin, link);
+        const bool is_last = link + 1 == state->chain + state->link_count;
+        import(state, link, link->has_gaps && !is_last ? AREG_IMPORT_MORE_FILES : 0);
+        if (!link->has_gaps)
+            expect_marks(state->site, state->origin, link);
     }
 }
 
@@ -386,7 +493,13 @@ static void restore(struct operator_state *state, struct site *site)
     site->load = SITE_LOAD_DISTURBANCE;
     import_chain(state);
     site_heal(site);
+    if (state->chain[state->link_count - 1].has_gaps) {
+        site_check_keys(site);
+        return;
+    }
     site_check(site);
+    if (state->link_count > 1 && !site->sim->is_broken)
+        restore_one_key(state);
 }
 
 /* ---------------------------------------------------------------- after a disaster */
@@ -546,7 +659,9 @@ void backups_run(const struct sim_options *options, struct sim_report *report)
     const bool has_disaster = shaped.has_disaster || shaped.has_map_disaster;
     if (has_disaster)
         site_rest(origin);
-    for (uint64_t left = draw_between(sim, 1, CHAIN_COUNT_MAX) - has_disaster; left > 0; left--)
+    const uint64_t export_count =
+        has_partial_exports(&shaped) ? CHAIN_COUNT_MAX : draw_between(sim, 1, CHAIN_COUNT_MAX);
+    for (uint64_t left = export_count - has_disaster; left > 0; left--)
         operator_export(state);
     if (!has_disaster)
         operator_work_on(state);

@@ -20,9 +20,17 @@
 
 /* ---------------------------------------------------------------- backup_process.c */
 
+/** Operations of one process time out on some shards. Faults of a few hosts would hit all shards at once. */
+struct shard_outage {
+    uint64_t shard_mask; /* by the shard's number, modulo 63 */
+    uint64_t ops_left;   /* until it begins */
+};
+
 struct backup_process {
     struct sim_port port; /* first */
     struct port_driver port_driver;
+    const struct port_driver *base_driver;
+    struct shard_outage outage;
     uint64_t wall_offset_ns;
     struct process_call *calls;
 };
@@ -59,6 +67,8 @@ struct memory_sink {
 struct memory_spool {
     struct spool spool; /* first */
     struct memory_sink output;
+    struct backup *limited; /* if set, this export fails to append beyond `bytes_max` */
+    uint64_t bytes_max;
 };
 
 /** The caller frees `output.file.at`. */
@@ -181,6 +191,8 @@ void site_end_rest(struct site *site);
 void site_heal(struct site *site);
 /** Without faults: read all data, and check B2 to B4. */
 void site_check(struct site *site);
+/** The same without logs, queues and locks. */
+void site_check_keys(struct site *site);
 
 /** After a disaster: read the keys and logs, and check that their data is the application's (B5). */
 void site_take_stock(struct site *site);
@@ -189,6 +201,7 @@ void site_accept_stock(struct site *site);
 
 /** The index of the register or object with this name, or -1. */
 int site_key_index(struct slice name);
+struct slice site_key_name(unsigned key_index);
 void site_add_write(struct site_key *key, struct site_write write);
 /** Whether the key may have had this value at some time from `begin_ns` until now. */
 bool site_may_have(const struct site_key *key, uint32_t value, uint64_t begin_ns);
