@@ -190,7 +190,19 @@ static bool give_up_shard(struct backup *backup, uint32_t shard)
 static const struct map *take_copy_of_map(struct backup *backup)
 {
     backup->map = port_await_map(backup->port, deadline_ns(backup));
+    backup->is_map_a_copy = true;
     return !backup->map || backup->map->serial == 0 || give_up_shard(backup, MAP_SHARD) ? backup->map : NULL;
+}
+
+/* Without a map, only a shard that has no quorum explains why the read of the map has failed. */
+bool backup_check_no_map(struct backup *backup)
+{
+    if (!backup->is_map_a_copy)
+        return true;
+    const struct client *engine = port_lock(backup->port);
+    const bool has_map = client_map(engine)->serial > 0 || client_map_expected_ns(engine) > 0;
+    port_unlock(backup->port);
+    return (!has_map && backup->missing.count > 0) || give_up_shard(backup, MAP_SHARD);
 }
 
 const struct map *backup_map(struct backup *backup)

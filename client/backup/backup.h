@@ -36,6 +36,7 @@ struct backup {
 
     const struct cluster *cluster; /* lent by the engine, after backup_cluster() */
     struct map *map;               /* of backup_map(), one reference */
+    bool is_map_a_copy;            /* its register was unavailable, so it may lack pools */
     struct pool pool;              /* "the call's pool", for all operations; zeroed: those of the cluster file */
     bool is_partial;               /* an export goes on past shards without a quorum, */
     struct shard_table missing;    /* which are these */
@@ -85,6 +86,8 @@ bool backup_await_call(struct backup *backup, const struct machine *call);
 const struct cluster *backup_cluster(struct backup *backup);
 /** The map, read once for each call; map 0 if there is none. Lent. NULL after a failure. */
 const struct map *backup_map(struct backup *backup);
+/** After a partial export has probed its shards: report the map as missing if map 0 may have hidden pools. */
+bool backup_check_no_map(struct backup *backup);
 /** The pool of this name if it is ready, or NULL; lent. A pool of the cluster file is found without the map. */
 const struct pool *backup_find_pool(struct backup *backup, const char *name);
 /** Make the client's own pool the call's. */

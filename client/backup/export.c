@@ -591,7 +591,8 @@ static bool run(struct exporter *exporter, const struct export_request *request)
     if (exporter->only_checks)
         return check_pools(exporter, request);
     if (!open_files(exporter, request) || !export_choose_pools(exporter, request) || !export_fits_earlier(exporter) ||
-        !find_floor(exporter) || !take_setup(exporter) || !take_origin(exporter) || !begin_pool(exporter, 0))
+        !find_floor(exporter) || !backup_check_no_map(backup) || !take_setup(exporter) || !take_origin(exporter) ||
+        !begin_pool(exporter, 0))
         return false;
     bool is_ok = write_header(exporter) && export_describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)

@@ -103,6 +103,8 @@ static bool fail_left_out(struct exporter *exporter, const char *name)
 {
     struct backup *backup = exporter->backup;
     const struct pool *pool = backup_find_pool(backup, name);
+    if (!pool && backup->is_map_a_copy)
+        return backup_fail(backup, AREG_EUNAVAIL, "the map has no quorum, and no host has shown the pool %s", name);
     const char *advice = "this cluster has no such pool, so make a full export";
     if (pool)
         advice = shard_is_genesis(pool->shard_first) ? "here it is in the cluster file, so make a full export"

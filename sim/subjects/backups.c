@@ -140,6 +140,8 @@ static void drop_chain(struct operator_state *state)
 static bool is_in_missing_shard(struct backup *export, const struct site_pool *pool, struct slice name)
 {
     struct key_copy room;
+    if (pool->pool.name[0] && !backup_find_pool(export, pool->pool.name))
+        return export->report.missing_shard_count > 0;
     export->pool = pool->pool;
     return backup_misses_key(export, backup_key_prefix(&pool->pool, name, &room));
 }
