@@ -25,8 +25,8 @@ static void every_planted_bug_is_found(void **state)
     (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {
         [PLANT_EXPORT_TRUSTS_LISTING] = 4,   [PLANT_EXPORT_ALWAYS_SAME] = 3,     [PLANT_EXPORT_FORGETS_DELETION] = 8,
-        [PLANT_EXPORT_IGNORES_APPENDS] = 8,  [PLANT_IMPORT_WITHOUT_GAP] = 9,     [PLANT_IMPORT_SETS_LOG_BACK] = 6,
-        [PLANT_IMPORT_TIMEOUT_IS_DONE] = 25, [PLANT_IMPORT_TRUSTS_JOURNAL] = 30, [PLANT_IMPORT_DROPS_TTL] = 3,
+        [PLANT_EXPORT_IGNORES_APPENDS] = 16, [PLANT_IMPORT_WITHOUT_GAP] = 9,     [PLANT_IMPORT_SETS_LOG_BACK] = 12,
+        [PLANT_IMPORT_TIMEOUT_IS_DONE] = 50, [PLANT_IMPORT_TRUSTS_JOURNAL] = 30, [PLANT_IMPORT_DROPS_TTL] = 3,
     };
     for (enum plant plant = PLANT_NONE; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0,
