@@ -164,6 +164,7 @@ bool backup_folder_lacks_mount(const char *folder, char point[PATH_MAX])
 {
     char copy[PATH_MAX];
     snprintf(copy, sizeof copy, "%s", folder);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): it changes only `copy` */
     if (!realpath(folder, point) && !realpath(dirname(copy), point))
         return false;
     const size_t wanted_bytes = find_mount_point("/etc/fstab", point);
