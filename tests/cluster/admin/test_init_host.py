@@ -121,6 +121,14 @@ class InitHost(unittest.TestCase):
         self.paste_with_slow_start(f"{last}  areg-reconfig host add {words}")
         self.await_members(*self.addresses)
 
+    @harness.slow
+    def test_a_restore_waits_for_the_last_host_of_its_new_cluster(self):
+        self.begin(3)
+        must(self.site.areg("export", "-o", export := self.site.dir / "all.areg"))
+        *first, last = self.init(5)
+        self.paste("".join(first))
+        self.paste_with_slow_start(f"{last}  areg-reconfig restore {export} --yes")
+
     def test_a_signal_ends_the_wait_for_a_host(self):
         self.begin(3)
         command = self.begin_waiting(re.search(r"areg-reconfig .*", self.init_host("s4"))[0])
@@ -187,12 +195,14 @@ class InitHost(unittest.TestCase):
     def test_without_a_majority_the_folders_serve_for_a_rescue(self):
         self.begin(3)
         self.lose("s2", "s3")
+        starts = ""
         for name in ("s4", "s5"):
             listing, _, rest = self.init_host(name, code=UNAVAILABLE).partition("Next:")
             self.paste(listing)
             self.hosts["s1"].send_signal(signal.SIGHUP)
-            self.paste(rest)
-        self.paste("  " + rest.rpartition("host: ")[2].replace("NEW@ADDRESS", f"s4@tcp://{self.addresses['s4']}"))
+            starts += re.search(START, rest)[0]
+        rescue = rest.rpartition("host: ")[2].replace("NEW@ADDRESS", f"s4@tcp://{self.addresses['s4']}")
+        self.paste_with_slow_start(f"{starts}  {rescue}")
         self.await_members("s1", "s4", "s5")
 
     @harness.slow
