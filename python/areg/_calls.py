@@ -17,6 +17,7 @@ import inspect
 import operator
 import os
 import time
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Generic, NamedTuple, NoReturn, TypeVar, Union
 
@@ -108,6 +109,9 @@ class Handle:
         detail = ctypes.create_string_buffer(512)
         options = c.COptions(c.milliseconds(timeout), inflight_max, ctypes.addressof(detail), len(detail))
         paths = c.CKeys(*map(c.path_bytes, keys))
+        if paths.values is None and os.environ.get("AREG_SECURITY_VALUES") == "":
+            message = "the variable AREG_SECURITY_VALUES is empty, so it encrypts no values; name a file, or unset it"
+            warnings.warn(message, RuntimeWarning)
         if code := lib.areg_open_with_keys(self._owned, c.path_bytes(where), options, paths):
             raise c.error_of(code, detail.value)
         if pool is not None:

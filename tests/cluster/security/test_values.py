@@ -5,6 +5,8 @@ import contextlib
 import pathlib
 import re
 import unittest
+import warnings
+from unittest import mock
 
 import harness
 from harness import SOURCE_DIR
@@ -76,6 +78,13 @@ class Values(unittest.TestCase):
         self.cluster.stop()
         files = [path for host in self.cluster.ids for path in (self.cluster.dir / host).rglob("*") if path.is_file()]
         return {trace for content in map(pathlib.Path.read_bytes, files) for trace in TRACES if trace in content}
+
+    def test_python_warns_of_an_empty_variable_unless_the_caller_has_chosen(self):
+        self.enterContext(mock.patch.dict("os.environ", AREG_SECURITY_VALUES=""))
+        self.assertWarnsRegex(RuntimeWarning, "encrypts no values", self.client, None)
+        with warnings.catch_warnings(action="error", category=RuntimeWarning):
+            self.client("")
+            self.client(self.ring)
 
     def test_the_keys_of_a_settings_file_apply_when_the_seeds_come_from_elsewhere(self):
         settings = self.cluster.dir / "app.conf"
