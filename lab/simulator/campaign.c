@@ -203,8 +203,12 @@ static void add_counters(void *to, const void *from, size_t bytes)
         sums[i] += counts[i];
 }
 
-static void keep_broken(struct campaign_result *result, uint64_t seed, const char *name, const char *why)
+static void keep_broken(struct campaign *campaign, uint64_t seed, const char *name, const char *why)
 {
+    struct campaign_result *result = campaign->result;
+    if (campaign->options->shows_broken)
+        fprintf(stderr, "%sseed %" PRIu64 " is broken: %s\n", campaign->options->shows_progress ? "\n" : "", seed,
+                name);
     unsigned at = result->broken_kept < CAMPAIGN_BROKEN_MAX ? result->broken_kept++ : CAMPAIGN_BROKEN_MAX - 1;
     result->broken_count++;
     for (; at > 0 && result->broken[at - 1].seed > seed; at--)
@@ -241,7 +245,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_counters(&result->sum.disasters, &report->disasters, sizeof report->disasters);
     add_counters(&result->sum.fault_counts, &report->fault_counts, sizeof report->fault_counts);
     if (report->broken[0])
-        keep_broken(result, news->seed, report->broken, report->why);
+        keep_broken(campaign, news->seed, report->broken, report->why);
 }
 
 /* The worker died during a seed: an assertion failed, or it crashed. */
@@ -260,7 +264,7 @@ static void take_death(struct campaign *campaign, struct campaign_worker *worker
     else
         snprintf(why, sizeof why, "ended with exit code %d: %s", WEXITSTATUS(status), line);
     campaign->result->seed_count++;
-    keep_broken(campaign->result, seed, "assertion", why);
+    keep_broken(campaign, seed, "assertion", why);
 }
 
 static void take_hang(struct campaign *campaign, struct campaign_worker *worker)
@@ -271,7 +275,7 @@ static void take_hang(struct campaign *campaign, struct campaign_worker *worker)
              units_print_duration(campaign->options->seed_ns_max, limit));
     kill_worker(worker);
     campaign->result->seed_count++;
-    keep_broken(campaign->result, worker->seed, "hangs", why);
+    keep_broken(campaign, worker->seed, "hangs", why);
 }
 
 static void hear(struct campaign *campaign, struct campaign_worker *worker)

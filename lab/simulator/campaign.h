@@ -26,6 +26,7 @@ struct campaign_options {
     /* File that stores the next seed, so that an interrupted campaign can continue; may be NULL. */
     const char *state_path;
     bool shows_progress; /* on stderr */
+    bool shows_broken;   /* on stderr, each seed as soon as it fails */
 };
 
 struct campaign_broken {

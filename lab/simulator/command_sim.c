@@ -302,7 +302,8 @@ static struct campaign_options campaign_of(const struct sim_flags *flags, const 
                                      .jobs = job_count(flags),
                                      .broken_max = CAMPAIGN_BROKEN_MAX,
                                      .state_path = flags->state,
-                                     .shows_progress = !flags->common.quiet && isatty(STDERR_FILENO)};
+                                     .shows_progress = !flags->common.quiet && isatty(STDERR_FILENO),
+                                     .shows_broken = !flags->common.quiet && flags->run_ns > 0};
 }
 
 static int run_many(const struct sim_flags *flags, const struct sim_options *options)
@@ -382,7 +383,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim = plant_object_options(plant_info(plant)->objects);
     campaign.jobs = 1;
     campaign.broken_max = 1;
-    campaign.shows_progress = false;
+    campaign.shows_progress = campaign.shows_broken = false;
     campaign.state_path = NULL;
     plant_set(plant);
     const enum areg_error error = campaign_run(&campaign, result, why);
