@@ -391,6 +391,7 @@ struct client_done {
     /* REBUILD: zero if the register has no value. pieces[0] is the fragment, and pieces[1] the lineage. */
     struct entry entry;
     bool is_complete;
+    bool has_heard_all;
     struct voters members; /* those that list it. LIST for a mender: those whose pages are the pieces */
     /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
     struct slice page; /* of core/key_page.h; the driver takes over the reference */

@@ -31,6 +31,8 @@ static enum areg_error take_result(struct operation *operation)
     struct client_done *outcome = &operation->outcome;
     outcome->entry = (struct entry){0};
     outcome->is_complete = ask->is_complete;
+    /* LDR asks only the members that it needs. */
+    outcome->has_heard_all = (code_speaks(ask->config->code) == DAP_LDR ? ask->absent : ask_missing(ask)).bits == 0;
     outcome->pieces[0] = outcome->pieces[1] = (struct slice){0};
     outcome->piece_count = 2;
     if (ask->chosen < 0)

@@ -143,6 +143,11 @@ struct json_reader lacking_key_reader_on(const struct host_asked *host)
     return json_reader_on(keys->text ? keys->text : "", keys->text_bytes);
 }
 
+static bool has_state(const struct lacking_key *key, const char *state)
+{
+    return key->state.text_bytes == strlen(state) && memcmp(key->state.text, state, strlen(state)) == 0;
+}
+
 static bool read_key(const struct json_field *element, struct lacking_key *key)
 {
     struct json_reader reader = json_reader_on(element->text, element->text_bytes);
@@ -164,7 +169,8 @@ static bool read_key(const struct json_field *element, struct lacking_key *key)
         }
     }
     key->shard = (uint32_t)shard;
-    key->is_lost = key->state.text_bytes == strlen("lost") && memcmp(key->state.text, "lost", strlen("lost")) == 0;
+    key->is_lost = has_state(key, "lost");
+    key->is_damaged = has_state(key, "damaged");
     return shard < SHARD_OTHERS && key->key.text && key->state.text;
 }
 

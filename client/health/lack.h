@@ -55,6 +55,7 @@ struct lacking_key {
     bool is_base64;           /* the key is no UTF-8 */
     bool is_object_base64;
     bool is_lost;
+    bool is_damaged;
 };
 
 /** A reader for lacking_key_next(). Hosts name only some registers, and only to admins. */

@@ -162,12 +162,12 @@ static enum areg_error add_ward(struct mender *mender, unsigned at, const struct
 
 static void set_state(struct mender *mender, struct ward *ward, bool is_stored, bool is_final)
 {
-    if (ward->is_stored == is_stored && ward->is_final == is_final)
+    if (ward->is_stored == is_stored && ward->post.is_final == is_final)
         return;
-    set_due(mender, ward, is_final && !ward->is_final ? 0 : ward->due_ns);
+    set_due(mender, ward, is_final && !ward->post.is_final ? 0 : ward->due_ns);
     activate(mender, ward);
     ward->is_stored = is_stored;
-    ward->is_final = is_final;
+    ward->post.is_final = is_final;
 }
 
 /* Both the wards and the snapshot ascend by slot. */
@@ -201,7 +201,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 /* A pending configuration is surveyed only for flaws: after a start, and while it has some. */
 static bool needs_surveys(const struct ward *ward)
 {
-    return ward->is_final || (ward->is_stored && (ward->is_unchecked || lacks_total(ward->left.counts) > 0));
+    return ward->post.is_final || (ward->is_stored && (ward->is_unchecked || lacks_total(ward->left.counts) > 0));
 }
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
@@ -246,7 +246,7 @@ static void take_ask(struct mender *mender)
 {
     mender->task.is_asked = false;
     for (unsigned i = 0; i < mender->ward_count; i++) {
-        mender->wards[i]->is_asked = mender->wards[i]->is_final;
+        mender->wards[i]->is_asked = mender->wards[i]->post.is_final;
         set_due(mender, mender->wards[i], 0);
         activate(mender, mender->wards[i]);
     }
@@ -256,7 +256,7 @@ static void begin_survey(struct mender *mender, struct ward *ward)
 {
     activate(mender, ward);
     survey_begin(&ward->survey, &mender->pace);
-    ward->survey.is_filling = !ward->is_final;
+    ward->survey.is_filling = !ward->post.is_final;
     place_list_take(&mender->surveys, ward->post.shard);
     ward->failed = ward->stray = (struct lacks){0};
     ward->due_ns = UINT64_MAX;
@@ -297,7 +297,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     if (!is_whole || lacks_total(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
-    if (!ward->is_final && ward->listing_failure_count > PENDING_FAILURE_COUNT)
+    if (!ward->post.is_final && ward->listing_failure_count > PENDING_FAILURE_COUNT)
         pause_ns = ROUTINE_NS;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
     set_due(mender, ward, ward->is_asked ? now_ns : u64_max(u64_min(ward->due_ns, now_ns + pause_ns), ward->rested_ns));
@@ -467,7 +467,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
                          unsigned *lookup_count)
 {
     struct survey *survey = &ward->survey;
-    const bool is_outdated = survey->is_filling ? !ward->is_stored : !ward->is_final;
+    const bool is_outdated = survey->is_filling ? !ward->is_stored : !ward->post.is_final;
     if (is_outdated && survey->state != SURVEY_OFF && survey->state != SURVEY_LISTING)
         survey->state = SURVEY_FAILED;
     for (; may_read(mender, ward) && *lookup_count < LOOKUP_COUNT_MAX; ++*lookup_count) {
@@ -595,6 +595,10 @@ static bool submit_repairs(struct mender *mender, struct client *client, uint64_
         busy_bytes += repair_busy_bytes(&mender->jobs[i].repair);
     for (unsigned i = 0; i < JOB_COUNT_MAX; i++) {
         struct repair *repair = &mender->jobs[(mender->turn + i) % JOB_COUNT_MAX].repair;
+        if (repair->state == REPAIR_DUE && repair->due_ns > now_ns) {
+            task_wake_at(&mender->task, repair->due_ns);
+            continue;
+        }
         if (repair->state != REPAIR_DUE || (repair->step == REPAIR_FETCH && busy_bytes >= REPAIR_BYTES_MAX &&
                                             is_pool_fetching(mender, repair->post->shard)))
             continue;
@@ -659,7 +663,7 @@ static void fill_status(const struct task *task, struct task_status *status)
     for (int has_lost = 1; has_lost >= 0; has_lost--) { /* These come first, in case not all fit. */
         for (unsigned i = 0; i < mender->active_count; i++) {
             const struct ward *ward = mender->active[i];
-            status->is_asked |= ward->is_final && (ward->is_asked || ward->is_serving_ask);
+            status->is_asked |= ward->post.is_final && (ward->is_asked || ward->is_serving_ask);
             if (!ward->is_stored || is_quiet(ward))
                 continue;
             ward_count_lacks(ward, &lacks);

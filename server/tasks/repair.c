@@ -9,6 +9,8 @@
 enum { SLOWEST_BYTES_PER_S = 16 << 10 };
 /* A note that has had no effect after this time was dropped, for example because the disk is full. */
 #define STORE_NS UINT64_C(5000000000)
+/* The time for a write that is on too few members to reach the others, before it counts as abandoned. */
+#define WRITER_NS UINT64_C(10000000000)
 /* A disk may damage each new fragment. The next survey continues a repair that has stored so many. */
 enum { NOTE_COUNT_MAX = MEMBER_COUNT_MAX };
 
@@ -135,6 +137,10 @@ void repair_done(struct repair *repair, const struct client_done *done)
     if (tag_is_zero(repair->newer)) {
         repair->current = done->entry.tag;
         repair->is_current_complete = done->is_complete;
+        repair->abandoned = TAG_ZERO;
+    } else if (repair->step == REPAIR_LOOK && repair->lack == LACK_DAMAGED && done->has_heard_all &&
+               !tag_equal(done->entry.tag, repair->newer)) {
+        repair->abandoned = repair->newer;
     }
     repair->fragment = slice_ref(done->pieces[0]);
     repair->mend.entry.lineage = slice_ref(done->pieces[1]);
@@ -239,7 +245,28 @@ static enum lack_kind note_older_flaws(struct repair *repair, const struct store
     return worst;
 }
 
-/* An entry that is still marked after all newer ones have had their turn is superseded or abandoned. */
+/*
+ * A write that k members list looks complete once the others are lost, and then reads need its fragments. One that
+ * fewer list may still go on: for a while if it is a client's, and until the end of the change if it is a transfer's.
+ */
+static void choose_for_unbuilt(struct repair *repair, struct tag tag)
+{
+    const bool is_newer = tag_compare(tag, repair->current) > 0;
+    if (is_newer && (!tag_equal(tag, repair->abandoned) || !repair->post->is_final)) {
+        end(repair, LACK_DAMAGED);
+    } else if (is_newer && !repair->has_awaited_writer) {
+        repair->has_awaited_writer = true;
+        repair->due_ns += WRITER_NS;
+        look_at(repair, TAG_ZERO, LACK_DAMAGED);
+    } else {
+        repair->is_unmarking = true;
+        repair->mend.entry.tag = tag;
+        repair->mend.handoff = (struct voters){0};
+        go_on(repair, REPAIR_STORE);
+    }
+}
+
+/* An entry that is still marked after all newer ones have had their turn is superseded, or cannot be rebuilt. */
 static void turn_to_others(struct repair *repair, const struct stored_register *held)
 {
     const struct stored_entry *newer = find_flawed(held, tag_max(repair->current, repair->newer));
@@ -257,10 +284,7 @@ static void turn_to_others(struct repair *repair, const struct stored_register *
     } else if (tag_equal(marked->entry.tag, repair->current)) { /* That mark is new. */
         look_at(repair, TAG_ZERO, LACK_DAMAGED);
     } else {
-        repair->is_unmarking = true;
-        repair->mend.entry.tag = marked->entry.tag;
-        repair->mend.handoff = (struct voters){0};
-        go_on(repair, REPAIR_STORE);
+        choose_for_unbuilt(repair, marked->entry.tag);
     }
 }
 
@@ -398,6 +422,7 @@ void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_n
         await_note(repair, txn, &held, now_ns);
         return;
     }
+    repair->due_ns = now_ns;
     choose_step(repair, txn, &held);
     if (repair->step == REPAIR_STORE)
         send_note(repair, now_ns);

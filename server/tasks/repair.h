@@ -9,6 +9,7 @@
  * These steps rebuild one fragment. They repeat for each hollow or damaged handoff, and for each newer entry with such
  * a flaw, since its write may still complete. The host's own fragment comes last, because storing it removes the mark.
  * A flaw of an older entry counts until the value is known to be complete, so COMPLETE runs for that, too.
+ * A newer entry that cannot be rebuilt keeps its mark, unless its write has ended on too few members to matter.
  *
  * A host that has the fragment also confirms its tag and drops needless handoffs, if the code has them.
  * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
@@ -25,6 +26,7 @@ struct post {
     uint32_t shard;
     struct config_id id;
     struct code code;
+    bool is_final;
     bool is_decided;
     bool is_holder;          /* it stores fragments of values, not their locations */
     struct slice descriptor; /* counted */
@@ -51,11 +53,14 @@ struct repair {
     struct tag current;       /* the value's tag */
     bool is_current_complete; /* as far as the replies show */
     struct tag newer;         /* the steps are for this entry; zero: for the value */
+    struct tag abandoned;     /* the last damaged one of which all members list fewer than k fragments */
+    bool has_awaited_writer;
     unsigned note_count;
     bool has_completed;    /* the step COMPLETE is over */
     bool is_unmarking;     /* STORE removes the mark of `entry` */
     uint64_t id;           /* RUNNING: of the engine's operation */
     uint64_t until_ns;     /* STORE: give up then */
+    uint64_t due_ns;       /* DUE: not before */
     struct mend mend;      /* the entry's lineage is counted */
     struct voters listers; /* the members that list that entry */
     struct slice fragment; /* counted, until it is handed to the writer */

@@ -108,7 +108,7 @@ void ward_count_lacks(const struct ward *ward, struct lacks *lacks)
 /* A shard with a pending change has two wards. */
 void ward_report(struct task_status *status, const struct ward *ward, const struct lacks *lacks)
 {
-    const bool is_catching_up = ward->is_final && ward->is_catching_up;
+    const bool is_catching_up = ward->post.is_final && ward->is_catching_up;
     const bool is_unchecked = ward->is_unchecked || (ward->is_checking && ward->survey.is_counting);
     if (!is_catching_up && !is_unchecked && lacks_total(lacks->counts) == 0)
         return;

@@ -13,8 +13,7 @@
 struct ward {
     struct post post;
     uint32_t config_index;
-    bool is_stored; /* if not, it is dropped when its last operation has ended */
-    bool is_final;
+    bool is_stored;    /* if not, it is dropped when its last operation has ended */
     bool is_active;    /* it is in the mender's `active` */
     bool is_unchecked; /* it may have flaws that only the next survey counts, as after the host's start */
     bool is_checking;  /* the same for the running survey */

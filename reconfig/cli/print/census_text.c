@@ -84,6 +84,15 @@ static void print_keys(FILE *to, const struct cluster_view *view, const struct c
         fprintf(to, "  and %" PRIu64 " more lost; hosts name only a few at a time\n", unnamed_count);
 }
 
+/* A host names a register only after its repair has failed. */
+static bool has_lasting_damage(const struct cluster_view *view, const struct census *census)
+{
+    for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++)
+        if (key->is_damaged)
+            return !census_has_any(view, CENSUS_ABSENT);
+    return false;
+}
+
 static void print_tally(FILE *to, struct tally tally, const char *singular, const char *plural)
 {
     fprintf(to, "%s%" PRIu64 " %s", tally.is_exact ? "" : "at least ", tally.count,
@@ -108,7 +117,10 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     print_hosts(to, view, CENSUS_BEHIND, "; missing some for under a minute: ", "");
     print_hosts(to, view, CENSUS_CATCHING_UP, "; still catching up: ", "");
     fputc('\n', to);
-    print_keys(to, view, census, is_verbose);
+    const bool names_damaged = !is_lost && has_lasting_damage(view, census);
+    print_keys(to, view, census, is_verbose || names_damaged);
+    if (names_damaged)
+        fputs("  an interrupted write cannot be repaired: if the damage stays, read the key, and write it again\n", to);
     print_hosts(to, view, CENSUS_ABSENT, "  not checked: ", " (not serving)\n");
     print_hosts(to, view, CENSUS_WITHOUT_SCRUB,
                 "  not checked: ", " (release 0.0.1, which finds damage only in a read)\n");

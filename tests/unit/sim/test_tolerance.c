@@ -129,6 +129,86 @@ static void a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_b
     calm_fini(&calm);
 }
 
+/* The first host finds that its fragment of this tag is damaged. */
+static void find_rot(struct calm *calm, struct tag tag)
+{
+    struct sim *sim = calm->sim;
+    assert_int_equal(store_memory_rot(sim->hosts[0].store, shadow_of(sim, 0, 0)->slot, sim_key_name(sim, 0), tag, 0),
+                     AREG_OK);
+    reports_ask_task(sim, 0, TASK_SCRUB);
+}
+
+static void begin_with_value(struct calm *calm, const char *code)
+{
+    calm_init(calm, &(struct calm_options){.code = code, .reconfigurer_count = 1, .has_repairs = true});
+    calm->sim->scrub_pace = (struct scrub_pace){.bytes_per_s = 1 << 20};
+    agent_load(calm->sim, 0);
+    assert_int_equal(calm_do(calm, 0, CLIENT_PUT, 0, 100)->error, AREG_OK);
+    calm_idle(calm, SECOND);
+}
+
+static void rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_it(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *code;
+        unsigned holder_count;
+        int lost_tolerance;
+    } cases[] = {{"repl:3", 1, 1}, {"repl:5", 1, 1}, {"repl:5", 2, 0}, {"rs:5,3", 2, 0},
+                 {"rs:5,3", 3, 1}, {"ec:3+2", 2, 0}, {"ec:3+2", 3, 1}, {"ec:3+2", 4, 0}};
+    for (unsigned i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct calm calm;
+        print_message("  %s, on %u members\n", cases[i].code, cases[i].holder_count);
+        begin_with_value(&calm, cases[i].code);
+        const int tolerance = audit_run(calm.sim).tolerance;
+        find_rot(&calm, calm_abandon_put(&calm, 0, 0, 100, cases[i].holder_count));
+        calm_idle(&calm, 20 * SECOND);
+        assert_int_equal(audit_run(calm.sim).tolerance, tolerance - cases[i].lost_tolerance);
+
+        assert_int_equal(calm_do(&calm, 0, CLIENT_GET, 0, 0)->error, AREG_OK);
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, 100)->error, AREG_OK);
+        calm_idle(&calm, 20 * SECOND);
+        assert_int_equal(audit_run(calm.sim).tolerance, tolerance);
+        calm_fini(&calm);
+    }
+}
+
+static void a_change_leaves_a_rotten_abandoned_write_behind(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_value(&calm, "repl:3");
+    find_rot(&calm, calm_abandon_put(&calm, 0, 0, 100, 1));
+    calm_idle(&calm, SECOND);
+    assert_int_equal(audit_run(calm.sim).tolerance, 0);
+    calm_begin_change(&calm, 1, code_plain(3, 1), (uint32_t[]){2, 1, 0});
+    calm_idle(&calm, 10 * SECOND);
+    assert_int_equal(audit_run(calm.sim).tolerance, 1);
+    calm_fini(&calm);
+}
+
+static void rot_in_a_slow_write_is_repaired_when_the_write_arrives(void **state)
+{
+    (void)state;
+    static struct stored_register found;
+    struct calm calm;
+    begin_with_value(&calm, "rs:5,3");
+    calm_hold(&calm, MESSAGE_PUT_DATA, ~UINT32_C(1));
+    const uint32_t put = calm_begin_within(&calm, 0, CLIENT_PUT, 0, 100, 10 * SECOND);
+    calm_idle(&calm, SECOND);
+    assert_true(host_register(calm.sim, 0, 0, 0, &found));
+    find_rot(&calm, found.entries[1].entry.tag);
+    calm_idle(&calm, 5 * SECOND);
+
+    calm_release(&calm);
+    assert_int_equal(calm_await(&calm, put)->error, AREG_OK);
+    assert_int_equal(audit_run(calm.sim).tolerance, 0);
+    calm_idle(&calm, 10 * SECOND);
+    assert_int_equal(fragments_find_rot(calm.sim, 0, sim_key_name(calm.sim, 0)).bits, 0);
+    assert_int_equal(audit_run(calm.sim).tolerance, 1);
+    calm_fini(&calm);
+}
+
 /* The read finds the value complete in the source, and confirms it to the only new member that has room for it. */
 static void a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members(void **state)
 {
@@ -167,6 +247,9 @@ int main(void)
         cmocka_unit_test(rot_that_a_host_has_found_is_no_excuse),
         cmocka_unit_test(a_weak_map_in_a_healthy_cluster_is_found_out),
         cmocka_unit_test(a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it),
+        cmocka_unit_test(rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_it),
+        cmocka_unit_test(a_change_leaves_a_rotten_abandoned_write_behind),
+        cmocka_unit_test(rot_in_a_slow_write_is_repaired_when_the_write_arrives),
         cmocka_unit_test(a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

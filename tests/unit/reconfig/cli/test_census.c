@@ -81,6 +81,16 @@ static void lost_values_are_named_once_and_escaped(void **state)
     assert_non_null(strstr(printed(FORM_TEXT), "and 5 more lost"));
 }
 
+static void damage_that_a_repair_has_left_although_all_members_are_up_gets_advice(void **state)
+{
+    (void)state;
+    reported_init(&cluster, "repl:3");
+    reported_set(&cluster, 0, "\"0\":{\"damaged\":1}", KEY("a", "damaged"), "");
+    assert_non_null(strstr(printed(FORM_TEXT), "\n  damaged: \"a\"\n  an interrupted write cannot be repaired"));
+    cluster.hosts[2].is_up = false;
+    assert_null(strstr(printed(FORM_TEXT), "interrupted"));
+}
+
 static void members_that_are_away_are_named_as_not_checked(void **state)
 {
     (void)state;
@@ -129,6 +139,7 @@ int main(void)
         cmocka_unit_test(a_count_is_exact_until_two_hosts_may_count_the_same_registers),
         cmocka_unit_test(only_selected_shards_count_and_a_host_that_catches_up_may_lack_more),
         cmocka_unit_test(lost_values_are_named_once_and_escaped),
+        cmocka_unit_test(damage_that_a_repair_has_left_although_all_members_are_up_gets_advice),
         cmocka_unit_test(members_that_are_away_are_named_as_not_checked),
         cmocka_unit_test(hosts_of_older_releases_are_named_as_not_checked),
         cmocka_unit_test(the_oldest_scrub_is_shown_once_every_host_has_finished_one),
