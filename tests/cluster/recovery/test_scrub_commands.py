@@ -99,7 +99,7 @@ class Scrubs(unittest.TestCase):
             harness.must(self.cluster.areg("put", key, "-", stdin=bytes(1 << 20)))
         self.assertIn("scrub: none has finished yet; only on request on s1\n", self.admin(11, "status"))
         self.assertEqual(self.admin(0, "scrub", "--no-wait"), "running on: s1\n")
-        self.assertIn("s1 has made no progress for 300 ms", self.admin(4, "scrub", "--timeout", 300))
+        self.assertIn("s1 has made no progress for 2 s", self.admin(4, "scrub", "--timeout", "2s"))
         self.admin(0, "repair")
 
         def begin_scrub() -> Any:
