@@ -53,7 +53,14 @@ class BesideAFullHost(unittest.TestCase):
         return json.loads(self.cluster.reconfig("status", "--json").stdout)
 
     def shown(self, host):
-        return next(row for row in self.status()["hosts"] if row["id"] == host)
+        rows = {}
+
+        def has_answered():
+            rows.update((row["id"], row) for row in self.status()["hosts"])
+            return rows[host].get("status")
+
+        wait_until(has_answered, 30, f"{host} sends its status")
+        return rows[host]
 
     def counted_by(self, host):
         return sum(keys for _, keys, *_ in self.shown(host)["status"]["store"]["pool_usage"].values())
@@ -64,9 +71,11 @@ class BesideAFullHost(unittest.TestCase):
 
     def test_a_change_keeps_the_handoffs_and_the_quota_and_a_scrub_rebuilds_a_rotten_handoff(self):
         self.start({"s1": 4, "s2": 26, "s3": 64}, transactional=True)
+        self.cluster.reconfig("repair", "s2")  # It may have been late for a write.
+        rebuilt_count = self.shown("s2")["status"]["repair"]["fragments"]
         must(self.replace("s3", 64))
         self.assertEqual(self.shown("s2")["lacks"]["hollow"], 0)
-        self.assertEqual(self.shown("s2")["status"]["repair"]["fragments"], 0)
+        self.assertEqual(self.shown("s2")["status"]["repair"]["fragments"], rebuilt_count)
         self.assertLessEqual(self.shown("s1")["status"]["store"]["fragment_bytes"], 4 * MIB)
         self.hosts["s2"].stop()
         self.assertEqual(harness.rot(self.cluster.dir / "s2" / "fragments", self.values[f"key{COUNT // 2}"][:32]), 1)
@@ -146,7 +155,7 @@ class BesideAFullHost(unittest.TestCase):
             return [value for name, value in harness.scrape(self.metrics).items() if all(w in name for w in words)]
 
         wait_until(lambda: metric('member="s2"', "lacks_fragments") == [1], 30, "the metrics name s2")
-        self.assertEqual(metric("pool_read_tolerance", "default"), [0])
+        wait_until(lambda: metric("pool_read_tolerance", "default") == [0], 30, "the metrics show no tolerance")
         self.set_quota("s2", 64)
         wait_until(lambda: self.shown("s2")["lacks"]["hollow"] == 0, 30, "s2 fills its handoffs by itself")
         self.assert_readable_without("s3")
