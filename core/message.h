@@ -445,7 +445,8 @@ struct consensus_reply {
 };
 
 struct adopt_reply {
-    bool is_adopted; /* false: the fragment must be sent */
+    bool is_adopted;        /* false: the fragment must be sent */
+    struct voters handoffs; /* those that the member has kept; none from releases before 0.4.0 */
 };
 
 /** The numbers are those on the wire. */

@@ -292,6 +292,8 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     item->status = reply->status;
     item->is_granted = false;
     item->handoffs = reply->status == REPLY_OK && kind == MESSAGE_PUT_DATA ? reply->handoffs : (struct voters){0};
+    if (reply->status == REPLY_OK && kind == MESSAGE_ADOPT)
+        item->handoffs = reply->adopt.handoffs;
     item->needs_flush = replica_needs_durability(&item->request, reply);
     watch_touch(sim, host_index, &item->request);
     const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;

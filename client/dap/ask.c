@@ -709,6 +709,8 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
             return error;
         if (reply->kind == MESSAGE_ADOPT)
             voters_add(&ask->replied, member_index);
+        if (reply->kind == MESSAGE_ADOPT && code_hands_off(ask->config->code))
+            handoffs_add(&ask->plan.stored, member_index, reply->adopt.handoffs);
         /* The reply was invalid. One damaged host must neither decide the result nor end the ask: ask again later. */
         if (!voters_has(ask->replied, member_index))
             receive_refusal(ask, now_ns, member_index, REPLY_INVALID);

@@ -124,6 +124,7 @@ static inline unsigned candidate_position_count(const struct candidate *candidat
 struct handoff_plan {
     struct handoffs stored;
     struct voters chosen[MEMBER_COUNT_MAX]; /* for each position, the members that are to store its fragment */
+    struct voters preferred; /* as holders; a worker sets the new members, since those that stay may be full */
     uint64_t begun_ns;
     bool has_sent;
 };

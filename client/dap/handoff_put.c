@@ -208,14 +208,19 @@ bool handoff_complete(struct ask *ask, uint64_t now_ns)
         if (is_hopeful(ask, i, now_ns))
             voters_add(&hopeful, i);
     const struct voters eligible = voters_common(hopeful, ask->replied);
+    if (ask->is_move && eligible.bits != hopeful.bits) /* The others may have kept the handoffs that are missing. */
+        return false;
     struct voters late = voters_minus(uncovered, hopeful);
     if (voters_minus(late, ask->value.present).bits && voters_count(ask->value.present) < ask->config->code.k) {
         ask_fail(ask, AREG_EBUSY);
         return false;
     }
     bool has_holders = true;
-    while (late.bits)
-        has_holders &= choose_holders(ask, voters_take_first(&late), hopeful, eligible);
+    while (late.bits) {
+        const unsigned position = voters_take_first(&late);
+        has_holders &= choose_holders(ask, position, hopeful, voters_common(eligible, ask->plan.preferred)) ||
+                       choose_holders(ask, position, hopeful, eligible);
+    }
     const bool is_hopeless = !has_holders && voters_minus(hopeful, eligible).bits == 0;
     const enum areg_error error = is_hopeless ? error_without_holders(ask) : AREG_OK;
     if (error)

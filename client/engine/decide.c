@@ -279,6 +279,8 @@ static void put(struct client *client, struct operation *operation, struct tag t
     decision->is_inherited = decision->is_lost = decision->must_send = false;
     decision->newest = tag_max(decision->newest, tag);
     operation_replace_corrupt(operation);
+    if (operation->kind == CLIENT_MOVE)
+        operation->ask.plan.preferred = move_receivers(&operation->source->config, &operation->target->config);
     operation->ask.dead_min = dead_min;
     operation->ask.is_new_value = decision->will_write;
     operation->outcome.wrote_back |= !decision->will_write;

@@ -266,6 +266,7 @@ static void put_carried(struct client *client, struct operation *operation, bool
     operation->outcome.tag = value.entry.tag;
     if (error == AREG_OK)
         error = ask_begin_move(&operation->ask, &options, &value, is_of_source ? adopters : nobody, now_ns);
+    operation->ask.plan.preferred = move_receivers(&operation->source->config, &operation->target->config);
     operation_replace_corrupt(operation);
     coded_value_fini(&value);
     carried_fini(&operation->carried);

@@ -463,12 +463,17 @@ static bool shows_run(const struct reply *reply)
 /* An acknowledgement ends with the member's handoffs, if it has some. */
 static bool may_show_handoffs(const struct reply *reply)
 {
-    return reply->status == REPLY_OK && reply->kind == MESSAGE_PUT_DATA;
+    return reply->status == REPLY_OK && (reply->kind == MESSAGE_PUT_DATA || reply->kind == MESSAGE_ADOPT);
+}
+
+static struct voters handoffs_of(const struct reply *reply)
+{
+    return reply->kind == MESSAGE_ADOPT ? reply->adopt.handoffs : reply->handoffs;
 }
 
 static bool shows_handoffs(const struct reply *reply)
 {
-    return may_show_handoffs(reply) && reply->handoffs.bits != 0;
+    return may_show_handoffs(reply) && handoffs_of(reply).bits != 0;
 }
 
 /* The fields of the head that follow the reply's address. */
@@ -555,7 +560,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     if (shows_run(reply))
         field_put_number(writer, reply->run);
     if (shows_handoffs(reply))
-        field_put_number(writer, reply->handoffs.bits);
+        field_put_number(writer, handoffs_of(reply).bits);
     if (held_count > 0)
         put_held(writer);
     if (fence_count > 0)
@@ -625,8 +630,10 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     get_ttl(reader, reply);
     if (may_show_run(reply) && field_has_more(reader))
         reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");
-    if (may_show_handoffs(reply) && field_has_more(reader))
-        reply->handoffs.bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
+    if (may_show_handoffs(reply) && field_has_more(reader)) {
+        struct voters *handoffs = reply->kind == MESSAGE_ADOPT ? &reply->adopt.handoffs : &reply->handoffs;
+        handoffs->bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
+    }
     get_fence(reader, reply);
     get_held(reader, reply);
     get_empty_vote(reader, reply);

@@ -165,16 +165,19 @@ enum areg_error handoff_put(const struct seat *seat, const struct request *put, 
 /* ---------------------------------------------------------------- adoption and repair */
 
 enum areg_error handoff_adopt(const struct seat *seat, struct slice key, const struct stored_entry *row,
-                              struct answer_effect *effect)
+                              struct voters *kept, struct answer_effect *effect)
 {
     struct stored_register list;
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &list);
     if (error != AREG_OK)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     struct stored_entry *stored = list_find(&list, row->entry.tag);
-    if (!stored || stored->fragment_bytes != row->fragment_bytes ||
-        store_handoff_find(&list, row->entry.tag, row->handoffs) || !can_keep(seat, row))
+    if (!stored || stored->fragment_bytes != row->fragment_bytes)
         return AREG_OK;
+    *kept = voters_union(*kept, stored->handoffs);
+    if (store_handoff_find(&list, row->entry.tag, row->handoffs) || !can_keep(seat, row))
+        return AREG_OK;
+    *kept = voters_union(*kept, row->handoffs);
     stored->handoffs = voters_union(stored->handoffs, row->handoffs);
     add_row(&list, row, effect);
     return store_register_put(seat->txn, seat->slot, key, &list);

@@ -28,10 +28,11 @@ bool handoff_can_fill(struct store_txn *txn, const struct stored_register *held,
 enum areg_error handoff_mend(const struct seat *seat, const struct request *note, struct stored_register *held,
                              struct answer_effect *effect) MUST_USE;
 /**
- * After an ADOPT: give its entry one row of the predecessor's register. `row` has the fragment as its payload, and
- * the place to share, if there is one. Without room on the disk, nothing changes.
+ * In a change: give the entry one row of the predecessor's register. `row` has the fragment as its payload, and
+ * the place to share, if there is one. Without room on the disk, nothing changes. Adds the entry's
+ * positions to `*kept`.
  */
 enum areg_error handoff_adopt(const struct seat *seat, struct slice key, const struct stored_entry *row,
-                              struct answer_effect *effect) MUST_USE;
+                              struct voters *kept, struct answer_effect *effect) MUST_USE;
 
 #endif

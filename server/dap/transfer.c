@@ -182,16 +182,19 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
 }
 
 /* The predecessor's register is read anew for each position, because a put ends what the store has lent. */
-static enum areg_error adopt_handoffs(const struct seat *seat, const struct seat *parent, const struct request *request,
-                                      struct adopt_effect *effect)
+enum areg_error transfer_keep_handoffs(const struct seat *seat, const struct seat *parent, struct slice key,
+                                       const struct entry *entry, struct voters *kept, struct adopt_effect *effect)
 {
+    if (!has_same_fragments(seat, parent) || !code_hands_off(parent->config->code) ||
+        !code_hands_off(seat->config->code))
+        return AREG_OK;
     enum areg_error error = AREG_OK;
     for (struct voters left = voters_all(seat->config->code.n); left.bits && !error;) {
         struct stored_register former;
-        error = store_register_get(parent->txn, parent->slot, request->key, &former);
+        error = store_register_get(parent->txn, parent->slot, key, &former);
         if (error != AREG_OK)
             return error == AREG_ENOTFOUND || error == AREG_ECORRUPT ? AREG_OK : error;
-        const struct stored_entry *from = find_before(&former, &request->adopt.entry);
+        const struct stored_entry *from = find_before(&former, entry);
         left = from ? voters_common(left, from->handoffs) : (struct voters){0};
         if (left.bits == 0)
             break;
@@ -200,15 +203,14 @@ static enum areg_error adopt_handoffs(const struct seat *seat, const struct seat
         /* A new member gets its own fragment. If it does not, the worker sends handoffs. */
         if (!old || !host_id_equal(&parent->config->members[position].id, &seat->config->members[position].id))
             continue;
-        struct stored_entry row = {
-            .entry = {.tag = request->adopt.entry.tag, .fragment_checksum = old->entry.fragment_checksum},
-            .fragment_bytes = old->fragment_bytes,
-            .handoffs = old->handoffs,
-            .shared_place = list_share_of(&former, old)};
+        struct stored_entry row = {.entry = {.tag = entry->tag, .fragment_checksum = old->entry.fragment_checksum},
+                                   .fragment_bytes = old->fragment_bytes,
+                                   .handoffs = old->handoffs,
+                                   .shared_place = list_share_of(&former, old)};
         bool is_intact;
         error = read_fragment(parent, old, &row.payload, &is_intact, effect);
         if (is_intact)
-            error = handoff_adopt(seat, request->key, &row, &effect->put);
+            error = handoff_adopt(seat, key, &row, kept, &effect->put);
         slice_unref(&row.payload);
     }
     return error;
@@ -219,7 +221,7 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
 {
     struct stored_register held;
     *effect = (struct adopt_effect){0};
-    reply->adopt.is_adopted = false;
+    reply->adopt = (struct adopt_reply){0};
     const struct request put = {.key = request->key, .put_data.entry = request->adopt.entry};
     enum areg_error error = seat->config->kind >= POOL_DECIDED && !PLANTED(PLANT_ADOPT_UNCLAIMED)
                                 ? claim_guard_put(seat, &put, reply)
@@ -237,7 +239,7 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
     } else {
         error = has_same_fragments(seat, parent) ? adopt_from(seat, parent, request, reply, effect) : AREG_OK;
     }
-    const bool keeps_handoffs =
-        has_same_fragments(seat, parent) && code_hands_off(parent->config->code) && code_hands_off(seat->config->code);
-    return !error && reply->adopt.is_adopted && keeps_handoffs ? adopt_handoffs(seat, parent, request, effect) : error;
+    if (error || !reply->adopt.is_adopted)
+        return error;
+    return transfer_keep_handoffs(seat, parent, request->key, &request->adopt.entry, &reply->adopt.handoffs, effect);
 }

@@ -38,5 +38,12 @@ struct adopt_effect {
  */
 enum areg_error transfer_adopt(const struct seat *seat, const struct seat *parent, const struct request *request,
                                struct reply *reply, struct adopt_effect *effect) MUST_USE;
+/**
+ * Give a stored entry the intact handoffs that its version has in the previous configuration. Adds the positions that
+ * it then has to `*kept`.
+ */
+enum areg_error transfer_keep_handoffs(const struct seat *seat, const struct seat *parent, struct slice key,
+                                       const struct entry *entry, struct voters *kept,
+                                       struct adopt_effect *effect) MUST_USE;
 
 #endif

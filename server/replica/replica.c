@@ -306,6 +306,23 @@ static bool refuse_if_unknown(struct slice lineage, struct reply *reply)
     return reply->status == REPLY_UNSUPPORTED;
 }
 
+/* A member that stays may get its fragment by a put, too: from a worker's second attempt, or from a write-back. */
+static enum areg_error keep_handoffs(struct replica *replica, const struct seat *seat, const struct request *put,
+                                     struct reply *reply, struct answer_effect *effect)
+{
+    const struct membership *parent =
+        memberships_find(&replica->memberships, seat->config->shard, seat->config->parent);
+    if (!parent || parent->is_retired)
+        return AREG_OK;
+    const struct seat parent_seat = seat_of(parent, seat->txn);
+    struct adopt_effect adoption = {.put = *effect};
+    const enum areg_error error =
+        transfer_keep_handoffs(seat, &parent_seat, put->key, &put->put_data.entry, &reply->handoffs, &adoption);
+    *effect = adoption.put;
+    replica->counters->uncommitted.damaged += adoption.damaged_count;
+    return error || adoption.damaged_count == 0 ? error : mend_mark(replica, &parent_seat, put->key, adoption.damaged);
+}
+
 static enum areg_error put_data(struct replica *replica, struct membership *membership, struct store_txn *txn,
                                 uint64_t now_ns, const struct request *request, struct reply *reply)
 {
@@ -337,6 +354,8 @@ static enum areg_error put_data(struct replica *replica, struct membership *memb
         reply->status = REPLY_FULL;
     else if (error == AREG_OK)
         error = handoff_put(&seat, request, &fragments, reply, &effect);
+    if (error == AREG_OK && reply->status == REPLY_OK && has_own && code_hands_off(membership->config.code))
+        error = keep_handoffs(replica, &seat, request, reply, &effect);
     replica->counters->uncommitted.full += reply->status == REPLY_FULL;
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;

@@ -140,6 +140,24 @@ static void a_member_keeps_its_handoffs_also_if_the_worker_sends_none(void **sta
     calm_fini(&calm);
 }
 
+/* Three of four members have each handoff. The new member takes those of the one that it replaces. */
+static void a_change_gives_the_members_that_stay_no_other_handoffs_than_they_had(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * POOL_KIND_COUNT; i++) {
+        uint64_t before[5];
+        begin("ec:3+2", 5, i % POOL_KIND_COUNT, 3 * KEY_COUNT);
+        set_quota(0, FULL_BYTES);
+        put_all(i < POOL_KIND_COUNT ? SHARED_BYTES : INLINE_BYTES);
+        for (uint32_t host = 1; host < 5; host++)
+            before[host] = stats_of(host).handoff_bytes;
+        change(code_handing_off(5, 3), (const uint32_t[]){0, 1, 5, 3, 4});
+        for (uint32_t host = 1; host < 5; host++)
+            assert_int_equal(stats_of(host == 2 ? 5 : host).handoff_bytes, before[host]);
+        calm_fini(&calm);
+    }
+}
+
 static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(void **state)
 {
     (void)state;
@@ -393,6 +411,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_that_stays_keeps_its_handoffs_without_room_for_a_copy),
         cmocka_unit_test(a_member_keeps_its_handoffs_also_if_the_worker_sends_none),
+        cmocka_unit_test(a_change_gives_the_members_that_stay_no_other_handoffs_than_they_had),
         cmocka_unit_test(a_change_brings_a_full_member_none_of_the_values_that_it_has_missed),
         cmocka_unit_test(hollow_handoffs_are_reported_without_a_gap_and_filled_when_there_is_room),
         cmocka_unit_test(hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has_caught_up),

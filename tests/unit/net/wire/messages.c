@@ -432,6 +432,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         break;
     case MESSAGE_ADOPT:
         reply->adopt.is_adopted = random_bool(source);
+        reply->adopt.handoffs.bits = reply->adopt.is_adopted ? (uint32_t)(reply->op % 3) : 0;
         break;
     case MESSAGE_TRANSFER:
         reply->transfer = random_progress(source);
@@ -717,6 +718,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->is_restored, expected->is_restored);
     } else if (expected->kind == MESSAGE_ADOPT) {
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);
+        assert_int_equal(actual->adopt.handoffs.bits, expected->adopt.handoffs.bits);
     } else if (expected->kind == MESSAGE_TRANSFER) {
         assert_progress_equal(&actual->transfer, &expected->transfer);
     } else if (expected->kind == MESSAGE_SETTLE) {
