@@ -43,6 +43,8 @@ struct spool {
     bool (*read)(struct spool *spool, uint64_t offset, uint8_t *to, size_t bytes);
     /** Move a part towards the beginning. The two places may overlap. */
     bool (*move)(struct spool *spool, struct spool_part part, uint64_t to_offset);
+    /** Fail if it shares its disk with the export, and leaves that fewer bytes than these. NULL: it never does. */
+    bool (*check_room)(struct spool *spool, uint64_t bytes);
 };
 
 struct backup_driver {

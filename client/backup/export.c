@@ -348,6 +348,19 @@ static bool give_up_instant(struct exporter *exporter)
     return drop_snapshot(exporter);
 }
 
+/* Once the pool's first record is written, it is too late to give up the instant. */
+static bool check_room(const struct exporter *exporter)
+{
+    enum { RECORD_BYTES = 128 }; /* about, without its key and value */
+    const struct snapshot *snapshot = &exporter->snapshot;
+    if (!exporter->backup->is_partial || !snapshot->spool->check_room || snapshot->spool_bytes == 0)
+        return true;
+    uint64_t bytes = snapshot->spool_bytes - snapshot->stale_bytes;
+    for (size_t i = 0; i < snapshot->count; i++)
+        bytes += RECORD_BYTES + snapshot_key_slice(snapshot->keys[i]).bytes;
+    return snapshot->spool->check_room(snapshot->spool, bytes);
+}
+
 /* Each object is whole already, and an object pool has no transactions. */
 static bool take_instant(struct exporter *exporter)
 {
@@ -360,7 +373,7 @@ static bool take_instant(struct exporter *exporter)
     const bool is_taken =
         reader_enter(&exporter->earlier_ahead, backup_new_pool(backup)) && instant_take(&exporter->snapshot, &request);
     exporter->reads.salvage = &exporter->salvage;
-    return is_taken || give_up_instant(exporter);
+    return (is_taken && check_room(exporter)) || give_up_instant(exporter);
 }
 
 static bool begin_pool(struct exporter *exporter, unsigned index)

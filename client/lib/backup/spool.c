@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum { BUFFER_BYTES = 256 << 10 };
@@ -112,11 +113,25 @@ static bool move(struct spool *spool, struct spool_part part, uint64_t to_offset
     return true;
 }
 
+static bool check_room(struct spool *spool, uint64_t bytes)
+{
+    struct file_spool *file = (struct file_spool *)spool;
+    struct statvfs disk;
+    if (!flush(file))
+        return false;
+    if (!file->output->is_partial || fstatvfs(file->fd, &disk) != 0 || disk.f_blocks == 0 ||
+        (uint64_t)(geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize >= bytes)
+        return true;
+    errno = ENOSPC;
+    return fail(file, "fit the export beside");
+}
+
 void file_spool_init(struct file_spool *file, const struct file_sink *output)
 {
-    *file = (struct file_spool){.spool = {.truncate = truncate_to, .append = append, .read = read_at, .move = move},
-                                .output = output,
-                                .fd = -1};
+    *file = (struct file_spool){
+        .spool = {.truncate = truncate_to, .append = append, .read = read_at, .move = move, .check_room = check_room},
+        .output = output,
+        .fd = -1};
 }
 
 void file_spool_close(struct file_spool *file)

@@ -281,6 +281,13 @@ class BadNights(Case):
         self.assertIn(b"far/key", listed.stdout)
         self.assertIn(b"-partial.areg begins a newer chain", listed.stderr)
 
+    def test_a_disk_that_has_room_for_only_one_copy_gets_the_export(self) -> None:
+        self.put({b"large": bytes(900_000)})
+        for size, code in ("1500k", PARTIAL), ("2500k", 0):
+            wrapper = self.in_own_mounts(f"mount -t tmpfs -o size={size} none {self.folder}")
+            said = self.night("--consistent", "--force", code=code, wrapper=wrapper)
+            self.assertIn("-partial.areg" if code else "-full.areg", said)
+
     def test_a_full_temporary_file_costs_only_the_instant(self) -> None:
         self.put({b"large": bytes(900_000)})
         wrapper = self.in_own_mounts(f"mount -t tmpfs -o size=64k none {self.folder}; export TMPDIR={self.folder}")
