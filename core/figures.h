@@ -64,6 +64,9 @@
 #define FIGURE_OPEN_CALLERS "security.open_callers"
 #define FIGURE_TRANSFERS "transfers"
 
+/* Since 0.4.0. */
+#define FIGURE_PENDING "pending"
+
 /* Since 0.3.0. A host without it does not know the code ec. */
 #define FIGURE_HANDOFF_BYTES "store.handoff_bytes"
 

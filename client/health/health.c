@@ -167,6 +167,27 @@ static bool count_config(struct shard_health *health, struct code code, struct c
            !members.restored.bits;
 }
 
+/*
+ * A reconfigurer may have died while it finalized the configuration. Without a member that knows of that, clients would
+ * need a quorum of the predecessor again.
+ */
+static void count_finalization(struct shard_health *health, const struct evidence *evidence,
+                               const struct config *config)
+{
+    struct voters unaware = {0};
+    for (struct voters left = health->current.up; left.bits && config->index > 0;) {
+        const unsigned position = voters_take_first(&left);
+        if (status_is_pending(&find_serving(evidence, config, position)->status, config))
+            voters_add(&unaware, position);
+    }
+    const int spare_count = (int)voters_count(voters_minus(health->current.up, unaware)) - 1;
+    if (spare_count >= health->spare_count)
+        return;
+    health->unaware = unaware;
+    health->read_spare_count = least(health->read_spare_count, spare_count < 0 ? 0 : spare_count);
+    health->write_spare_count = least(health->write_spare_count, spare_count < 0 ? 0 : spare_count);
+}
+
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
 {
     static const enum change_state CHANGES[] = {[REPORTED_IDLE] = CHANGE_IDLE,
@@ -243,6 +264,7 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
         health.change = judge_change(&evidence, &shard->pending, is_blocked);
         is_whole &= !is_blocked;
     }
+    count_finalization(&health, &evidence, &shard->current);
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;
     health.has_lost_values = shard->has_lost || health.current.losing.bits || health.pending.losing.bits;
@@ -252,7 +274,7 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     else if (health.write_spare_count == 0 || health.read_spare_count == 0)
         health.health = HEALTH_AT_RISK;
     else
-        health.health = is_whole ? HEALTH_GOOD : HEALTH_DEGRADED;
+        health.health = is_whole && !health.unaware.bits ? HEALTH_GOOD : HEALTH_DEGRADED;
     return health;
 }
 
@@ -319,6 +341,8 @@ enum shortage shard_shortage(const struct shard *shard, const struct host_asked 
         return SHORTAGE_NONE;
     if (after.spare_count < 0)
         return SHORTAGE_MEMBERS;
+    if (after.unaware.bits == after.current.up.bits)
+        return SHORTAGE_FINALIZATION;
     const enum shortage shortage = find_shortage(shard->current.code, before.current, after.current);
     return shortage || !shard->has_pending ? shortage
                                            : find_shortage(shard->pending.code, before.pending, after.pending);

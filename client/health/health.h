@@ -49,6 +49,7 @@ struct shard_health {
     int read_spare_count;  /* cuts and lacking fragments lower it, but never below 0 */
     int write_spare_count; /* so do cuts; full members may take it below 0 */
     bool is_split;         /* no quorum of members all reach each other, though clients may reach one */
+    struct voters unaware; /* members that do not know that `current` is finalized, if that lowers these figures */
     bool has_lost_values;
     bool is_only_full; /* HEALTH_STOPPED, but all values can be read */
     enum change_state change;
@@ -61,13 +62,14 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
 /** What a shard would be short of without some hosts. */
 enum shortage {
     SHORTAGE_NONE,
-    SHORTAGE_MEMBERS,   /* a quorum */
-    SHORTAGE_ROOM,      /* a quorum of members that are not full */
-    SHORTAGE_LINKS,     /* a quorum of members that reach each other */
-    SHORTAGE_RECORDS,   /* a quorum of members that answer for all registers */
-    SHORTAGE_FRAGMENTS, /* k holders that lack nothing, or a quorum of members without flaws */
-    SHORTAGE_ADDRESSES, /* a quorum of members at the addresses that the configuration names */
-    SHORTAGE_MIXED,     /* a quorum, but only if members with different problems are left out together */
+    SHORTAGE_MEMBERS,      /* a quorum */
+    SHORTAGE_ROOM,         /* a quorum of members that are not full */
+    SHORTAGE_LINKS,        /* a quorum of members that reach each other */
+    SHORTAGE_RECORDS,      /* a quorum of members that answer for all registers */
+    SHORTAGE_FRAGMENTS,    /* k holders that lack nothing, or a quorum of members without flaws */
+    SHORTAGE_ADDRESSES,    /* a quorum of members at the addresses that the configuration names */
+    SHORTAGE_FINALIZATION, /* a member that knows that the configuration is finalized */
+    SHORTAGE_MIXED,        /* a quorum, but only if members with different problems are left out together */
 };
 
 /**

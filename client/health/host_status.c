@@ -116,6 +116,7 @@ static const struct row ROWS[] = {
     {FIGURE_HELD_UP, ROW_TEXT, AT(status.held_up), NULL},
 
     {FIGURE_TRANSFERS, ROW_LIST, AT(status.transfers), NULL},
+    {FIGURE_PENDING, ROW_LIST, AT(status.pending), NULL},
     {FIGURE_HEARD_MS, ROW_LIST, AT(status.heard), NULL},
     {FIGURE_RESTORED_SHARDS, ROW_LIST, AT(status.restored_shards), NULL},
     {FIGURE_RESTORED_SERIAL, ROW_NUMBER, AT(status.restored_serial), NULL},
@@ -314,6 +315,17 @@ enum reported_transfer status_transfer_into(const struct host_status *status, co
     if (equals(&state, "paused"))
         return REPORTED_PAUSED;
     return equals(&state, "stuck") ? REPORTED_STUCK : REPORTED_IDLE;
+}
+
+bool status_is_pending(const struct host_status *status, const struct config *config)
+{
+    char name[32];
+    struct json_reader reader = reader_on(&status->pending);
+    snprintf(name, sizeof name, "%" PRIu32 "/c%" PRIu32, config->shard, config->index);
+    for (struct json_field element; json_next_element(&reader, &element);)
+        if (equals(&element, name))
+            return true;
+    return false;
 }
 
 struct json_reader status_heard_reader(const struct host_status *status)

@@ -123,6 +123,7 @@ struct host_status {
     struct status_number restored_serial; /* of the latest map that it had seen at aregd --accept-data */
 
     struct json_field transfers;
+    struct json_field pending;
     struct json_field heard;
     struct json_field restored_shards;
     struct json_field kept_shards;
@@ -144,6 +145,8 @@ void status_copy_latencies(const struct json_field *latencies, uint64_t counts[L
 enum reported_transfer { REPORTED_IDLE, REPORTED_MOVING, REPORTED_PAUSED, REPORTED_STUCK };
 /** The state of the host's transfer into a configuration. */
 enum reported_transfer status_transfer_into(const struct host_status *status, const struct config *config);
+/** Whether the host has joined a configuration, and does not know it to be finalized. */
+bool status_is_pending(const struct host_status *status, const struct config *config);
 
 /** A peer that the host reaches. */
 struct heard_peer {

@@ -6,11 +6,23 @@
 #include "core/time_units.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* A host reconnects within a second, and has compared a small store with its peers by then. */
 #define SETTLE_NS UINT64_C(3000000000)
 #define LOOK_NS_FIRST (5 * MS)
 #define LOOK_NS_MAX (50 * MS)
+
+static bool is_finalizing(const struct cluster_view *view)
+{
+    bool has_pending = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        has_pending |= host->status.pending.text_bytes > strlen("[]");
+    for (unsigned i = 0; has_pending && i < view->shards.count; i++)
+        if (shard_health(&view->shards.at[i], view->hosts, view->host_count, NULL, 0).unaware.bits)
+            return true;
+    return false;
+}
 
 /* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
 static bool may_pass(const struct cluster_view *view)
@@ -22,7 +34,7 @@ static bool may_pass(const struct cluster_view *view)
             if (findings_is_cut(view, host, &view->hosts[i]))
                 return true;
     }
-    return false;
+    return is_finalizing(view);
 }
 
 /* Replace the status of each host that answers again. */

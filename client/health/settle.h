@@ -4,7 +4,7 @@
 
 #include "client/health/view.h"
 
-/** Call hosts_take_facts(). While hosts are cut off from each other, or are catching up, renew their status. */
+/** Call hosts_take_facts(). While hosts are cut off, catching up or finalizing a change, renew their status. */
 void settle_view(struct inquiry *inquiry, struct cluster_view *view);
 
 #endif

@@ -60,6 +60,7 @@ struct metrics {
     uint64_t map_serial, restored_serial, kept_tombstone_count;
     const char *pool_tombstones, *pool_usage, *pool_garbage;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
+    const char *pending;
 };
 
 enum metric_kind {
@@ -311,6 +312,8 @@ static const struct metric METRICS[] = {
         "bytes a second; since 0.2.0"),
     JSON(FIGURE_TRANSFERS, transfers, "for each unfinished transfer of this host, by `SHARD/cINDEX`: `moving`, "
         "`paused`, or `stuck` if registers cannot be moved"),
+    JSON(FIGURE_PENDING, pending, "the configurations that this host has joined, and does not know to be finalized, as "
+        "`SHARD/cINDEX`; a long list is cut; since 0.4.0"),
     JSON(FIGURE_HEARD_MS, heard, "for each host that this one reaches, by `ID@ADDRESS`: milliseconds since its last "
         "reply to a heartbeat; the wait for its turn counts as at most 500"),
 };

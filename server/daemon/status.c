@@ -156,6 +156,21 @@ static const char *print_transfers(struct status_texts *texts, const struct conf
     return status_end_json(texts, &json);
 }
 
+static const char *print_pending(struct status_texts *texts, const struct config_snapshot *configs)
+{
+    char name[NAME_BYTES];
+    struct json_writer json = status_begin_json(texts);
+    json_begin_array(&json, NULL);
+    for (const struct config_entry *entry = configs->joined; entry < configs->joined + configs->joined_count; entry++) {
+        if (!config_entry_is_pending(entry) || texts->used_bytes + json.used_bytes + NAME_BYTES >= TEXTS_BYTES_MAX)
+            continue;
+        snprintf(name, sizeof name, "%" PRIu32 "/c%" PRIu32, entry->shard, entry->index);
+        json_string(&json, NULL, name);
+    }
+    json_end_array(&json);
+    return status_end_json(texts, &json);
+}
+
 struct restored_shard {
     bool is_served; /* a configuration from before `aregd --accept-data` is not retired */
     bool is_kept;   /* see server/replica/keep.h */
@@ -356,6 +371,7 @@ void status_derive(struct status_sample *sample, const struct status_source *sou
     }
     const bool has_room = metrics->heard && texts->used_bytes + strlen(metrics->heard) < TEXTS_BYTES_MAX;
     metrics->heard = has_room ? status_add_text(texts, "%s", metrics->heard) : NULL;
+    metrics->pending = source->txn ? print_pending(texts, source->configs) : NULL;
 }
 
 /* ---------------------------------------------------------------- printing the table */

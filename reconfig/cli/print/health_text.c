@@ -50,6 +50,7 @@ static void print_problems(FILE *to, const struct shard *shard, const struct sha
     print_full(to, shard, health);
     print_lacking(to, shard, health);
     print_moved(to, shard, health);
+    print_named(to, "not yet told of the end of the last change", shard, health->unaware, (struct voters){0});
     print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
     if (health->current.cut_off.bits || health->pending.cut_off.bits)
         fputs("; some members cannot reach each other", to);
@@ -133,6 +134,9 @@ void findings_print_refusal(FILE *to, const struct shard *shard, const struct sh
         fputs("would have no quorum that clients can find", to);
         print_moved(to, shard, health);
         fputs("; first finish the move: see areg-reconfig status", to);
+        break;
+    case SHORTAGE_FINALIZATION:
+        fputs("would have no member that knows of the end of the last change; try again in a minute", to);
         break;
     case SHORTAGE_MIXED:
         fputs("would have too few members without a problem", to);

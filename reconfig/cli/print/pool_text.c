@@ -43,7 +43,8 @@ static bool reads_the_same(const struct cluster_view *view, const struct shard *
         strcmp(a->detail, b->detail) != 0)
         return false;
     return configs_are_alike(&a->current, &b->current) &&
-           are_members_alike(health_of(view, a).current, health_of(view, b).current);
+           are_members_alike(health_of(view, a).current, health_of(view, b).current) &&
+           health_of(view, a).unaware.bits == health_of(view, b).unaware.bits;
 }
 
 /* The end of the run that begins with `first`. */

@@ -239,6 +239,31 @@ static void a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members(
     calm_fini(&calm);
 }
 
+static bool holds_late_finalizations(const struct transit *transit, void *arg)
+{
+    (void)arg;
+    return transit->kind == MESSAGE_FINALIZE && transit->host_index > 0;
+}
+
+static void a_finalization_that_has_reached_one_host_gives_no_tolerance_yet(void **state)
+{
+    (void)state;
+    enum { ADMIN = 1 };
+    struct calm calm;
+    calm_init(&calm,
+              &(struct calm_options){.code = "repl:2", .host_count = 5, .reconfigurer_count = 1, .has_repairs = true});
+    calm_idle(&calm, 3 * SECOND);
+    calm.sim->holds = holds_late_finalizations;
+    calm_begin_change(&calm, ADMIN, code_plain(5, 1), (uint32_t[]){0, 1, 2, 3, 4});
+    calm_idle(&calm, SECOND);
+    process_crash(calm.sim, ADMIN);
+    assert_int_equal(calm.sim->sequence->base, 1);
+    assert_int_equal(audit_run(calm.sim).tolerance, 0);
+    calm_idle(&calm, 70 * SECOND);
+    assert_int_equal(audit_run(calm.sim).tolerance, 2);
+    calm_fini(&calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +275,7 @@ int main(void)
         cmocka_unit_test(rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_it),
         cmocka_unit_test(a_change_leaves_a_rotten_abandoned_write_behind),
         cmocka_unit_test(rot_in_a_slow_write_is_repaired_when_the_write_arrives),
+        cmocka_unit_test(a_finalization_that_has_reached_one_host_gives_no_tolerance_yet),
         cmocka_unit_test(a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
