@@ -43,6 +43,7 @@ struct watched {
     const struct config_entry *entry; /* in the snapshot; NULL: the host is no member any more */
     struct config_id id;
     bool is_compacted; /* its configuration is the result of this task */
+    bool is_stuck;     /* its run cannot move some registers */
     unsigned failure_count;
     uint32_t joined_index; /* of the latest compaction that the host has joined, and that is not finalized */
     uint64_t seen_ns;      /* when the configuration was new */
@@ -230,7 +231,9 @@ static bool has_room_for_more(const struct compactor *self, struct store_txn *tx
 {
     const struct places places = places_for(self->configs->map, next->entry->shard);
     const uint64_t copy_bytes = copies_bytes(stats->index_bytes, stats->register_count, stats->tombstone_count);
-    const uint8_t percent = copies_moving_percent(copy_bytes, stats->used_bytes, stats->free_bytes);
+    /* A host with room is in no hurry, and another member may be full. */
+    const uint8_t percent = self->is_short ? copies_moving_percent(copy_bytes, stats->used_bytes, stats->free_bytes)
+                                           : 100 / COPIES_EXCESS_SHARE;
     unsigned slot_count = 0;
     for (uint32_t i = 0; i < self->shards.count; i++)
         slot_count += watched_at(self, i)->entry && places_are_for_pool_of(&places, self->shards.entries[i].shard);
@@ -245,7 +248,7 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
     unsigned busy_count = 0; /* A compaction that keeps failing may lack its quorum, so no other waits for it. */
     for (uint32_t i = 0; i < self->shards.count; i++) {
         struct watched *shard = watched_at(self, i);
-        busy_count += shard->run_id != 0 && shard->failure_count < STUCK_FAILURE_COUNT;
+        busy_count += shard->run_id != 0 && !shard->is_stuck && shard->failure_count < STUCK_FAILURE_COUNT;
         if (!shard->entry || shard->run_id != 0 ||
             store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
             continue;
@@ -324,12 +327,23 @@ static bool describe(const struct watched *shard, const struct map *map, struct 
     return true;
 }
 
+/* A transfer that has met a lost value does not fail: it waits for the admin. */
+static void note_stuck_runs(struct compactor *self, const struct client *client)
+{
+    struct reconfigure_progress progress;
+    for (unsigned i = 0; i < self->runs.count; i++) {
+        struct watched *shard = shard_table_find(&self->shards, self->runs.shards[i]);
+        shard->is_stuck = client_reconfigure_progress(client, shard->run_id, &progress) && progress.stuck_count > 0;
+    }
+}
+
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct compactor *self = (struct compactor *)task;
     struct watched *shard = self->chosen;
     const struct map *map = client_map(client);
     struct config wanted;
+    note_stuck_runs(self, client);
     if (!shard)
         return;
     self->chosen = NULL;

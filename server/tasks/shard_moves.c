@@ -461,9 +461,8 @@ static void watch_run(struct shard_moves *moves, struct client *client, uint64_t
     }
     if (run->is_outdated || now_ns >= run->check_ns) {
         const uint64_t sum = progress.parts_moved + progress.register_count + progress.bytes;
-        if (work && !run->is_outdated)
-            work->is_stuck =
-                sum == run->progress && moves->map->bytes_per_s == 0; /* With a limit, shards take turns. */
+        if (work && !run->is_outdated) /* With a limit, a shard may only be waiting for its turn. */
+            work->is_stuck = sum == run->progress && (moves->map->bytes_per_s == 0 || progress.stuck_count > 0);
         if (run->is_outdated || sum == run->progress)
             (void)!client_cancel(client, now_ns, run->id); /* It has just shown its progress, so it runs. */
         run->progress = sum;

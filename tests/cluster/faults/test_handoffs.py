@@ -106,6 +106,7 @@ class BesideAFullHost(unittest.TestCase):
             while concurrent.futures.wait([change], timeout=0.2).not_done:
                 peak = max(peak, self.shown(host)["status"]["store"]["register_count"])
         must(change.result())
+        self.assertGreater(peak, 0)  # A change of a transactional shard takes a second.
         return peak
 
     def assert_changes_copy_less_than(self, share):
@@ -159,6 +160,52 @@ class BesideAFullHost(unittest.TestCase):
         self.set_quota("s2", 64)
         wait_until(lambda: self.shown("s2")["lacks"]["hollow"] == 0, 30, "s2 fills its handoffs by itself")
         self.assert_readable_without("s3")
+
+
+@harness.slow
+class BesideAStuckShard(unittest.TestCase):
+    """One full host with the pools p1 and p2, of which p1 has a lost value."""
+
+    def start(self, has_map):
+        cluster = self.cluster = self.enterContext(harness.Clients("stuck", secure=False))
+        address, genesis, settings = f"tcp://127.0.0.1:{harness.free_port()}", cluster.dir / "g", cluster.dir / "s"
+        cluster.addresses, cluster.ids = {"s1": address}, ["s1"]
+        pools = [f'{{ name = "p{i}"; prefix = "p{i}"; code = "repl:1"; transactional = true; }}' for i in (1, 2)]
+        harness.write_genesis(genesis, cluster.addresses, code="repl:1", transactional=True, more_pools=pools)
+        cluster.seeds = cluster.where()
+        settings.write_text("")
+        flags = "--sync", "none", "-c", str(settings)
+        host = self.enterContext(harness.Aregd(genesis, "s1", cluster.dir / "s1", address, *flags))
+        client = self.client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+        client["p1-lost"] = lost = harness.seeded_random().randbytes(100_000)
+        client["filler"] = bytes(3_500_000)
+        for pool in "p1", "p2":
+            for number in range(1900):
+                client[f"{pool}-{number}"] = bytes(1 if number < 1500 else 1000)
+        if has_map:
+            must(cluster.reconfig("auto-rebuild", "1h"))
+        host.stop()
+        self.assertEqual(harness.rot(cluster.dir / "s1" / "fragments", lost[:32]), 1)
+        settings.write_text('storage = { quota = "4 MiB"; };')
+        host.start()
+
+    def shard(self, pool):
+        return json.loads(self.cluster.reconfig("status", "--json", "--pool", pool).stdout)["shards"][0]
+
+    def test_another_pool_is_still_compacted(self):
+        self.start(has_map=False)
+        for number in range(1500):
+            del self.client[f"p1-{number}"]
+        wait_until(lambda: self.shard("p1")["pending"], 60, "the compaction of p1 begins")
+        for number in range(1500):
+            del self.client[f"p2-{number}"]
+        wait_until(lambda: self.shard("p2")["config"]["index"] > 0, 60, "p2 is compacted")
+
+    def test_another_pool_still_changes_with_a_rate_limit(self):
+        self.start(has_map=True)
+        must(self.cluster.reconfig("apply", "delta", 4, "--force", "--no-wait", "--rate", "50 MiB/s"))
+        wait_until(lambda: self.shard("p2")["config"]["delta"] == 4, 120, "p2 has changed")
+        self.assertTrue(self.shard("p1")["pending"])
 
 
 if __name__ == "__main__":
