@@ -120,7 +120,8 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     const bool names_damaged = !is_lost && has_lasting_damage(view, census);
     print_keys(to, view, census, is_verbose || names_damaged);
     if (names_damaged)
-        fputs("  an interrupted write cannot be repaired: if the damage stays, read the key, and write it again\n", to);
+        fputs("  an interrupted write cannot be repaired: while the damage stays, read the key, and write it again\n",
+              to);
     print_hosts(to, view, CENSUS_ABSENT, "  not checked: ", " (not serving)\n");
     print_hosts(to, view, CENSUS_WITHOUT_SCRUB,
                 "  not checked: ", " (release 0.0.1, which finds damage only in a read)\n");
