@@ -546,7 +546,10 @@ static enum exit_code report(struct rescuer *rescuer)
         admin_show(admin, "lost registers deleted: %s%zu", rescuer->deleted.has_more ? "more than " : "",
                    rescuer->deleted.count);
     if (!was_interrupted && has_changed && (rescuer->has_warned_of_force || rescuer->checks.on_lost != ON_LOST_KEEP)) {
-        admin_say(admin, "import your last backup before the next export replaces it: docs/operate/backup.md");
+        admin_say(admin, "import your last backup before the next export replaces it: "
+                         "areg import --keep-existing BACKUP");
+        admin_say(admin, "that keeps newer values, but brings back deleted keys; to limit it, add --pool NAME, or "
+                         "--prefix for a pool of the cluster file");
         admin_say(admin, "to find logs, queues and objects that have lost a part, run: areg-reconfig scrub");
     }
     if (rescuer->checks.hopeless_count > 0)

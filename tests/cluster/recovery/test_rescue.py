@@ -46,7 +46,8 @@ class Rescues(DisasterTest):
             self.assertIn("areg-reconfig status", self.admin(4, "apply", "replace", "s2", "s2", "--timeout", "2s"))
         for text, (_, _, why) in zip(texts, mistakes):
             self.assertIn(why, text.result())
-        self.admin(0, "rescue", "s2=s2", "s3=s3", "--force")
+        said = self.admin(0, "rescue", "s2=s2", "s3=s3", "--force")
+        self.assertRegex(said, r"import --keep-existing .*\n.*--pool NAME")
         self.assertEqual(self.cluster.shard()["config"]["index"], 1)
         self.assert_recovered()
 
