@@ -51,6 +51,7 @@ struct job {
     struct areg_backup_report report;
     enum guard_verdict verdict;
     char objection[WHY_TEXT_BYTES];
+    char why_full[sizeof((struct areg_backup_report *)0)->detail]; /* "" unless an incremental export was impossible */
     bool is_added;
 };
 
@@ -178,7 +179,7 @@ static void export_step(struct job *job, enum chain_step step)
             job->error != AREG_EINVAL)
             return;
         /* For example, a pool has been created anew, with another kind. */
-        call_warn(job->call, "warning: the export cannot be incremental: %s", job->report.detail);
+        memcpy(job->why_full, job->report.detail, sizeof job->why_full);
     }
     export_draft(job, NULL, AREG_EXPORT_PARTIAL);
 }
@@ -274,6 +275,8 @@ static enum exit_code add_export(struct job *job)
     const bool is_new_cluster = job->verdict == GUARD_FOREIGN || job->verdict == GUARD_SUCCESSOR;
     if (!code && !is_refused(job) && is_new_cluster && job->report.since_id)
         code = export_and_judge(job, (struct chain_plan){.step = CHAIN_BEGIN});
+    if (job->why_full[0] && !is_refused(job) && !is_new_cluster)
+        call_warn(job->call, "warning: the export cannot be incremental: %s", job->why_full);
     if (!code)
         code = is_refused(job) ? refuse(job) : publish(job);
     unlink(job->draft);

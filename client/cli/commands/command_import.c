@@ -8,6 +8,7 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@ struct import {
     bool is_list;
     bool is_json;
     bool is_of_chain;
+    bool has_shown_advice;  /* about a pool */
     size_t first_position;  /* the files of the chain before it are older than `listed_pool` */
     uint64_t found;         /* see note_value(); with --list: 1 if anything was printed */
     uint64_t found_in_pool; /* the same for `listed_pool`, */
@@ -81,6 +83,13 @@ static void print_check(const struct areg_backup_report *report, enum areg_error
     if (!report->pool[0])
         printf("; pools: those of the cluster file%s%s", report->named_pools[0] ? ", and " : "", report->named_pools);
     putchar('\n');
+    for (const struct areg_export_pool *pool = report->pools; pool < report->pools + report->pool_count; pool++)
+        if (pool->lost_count > 0)
+            printf("  %s%s: the export could not read %" PRIu64 " key%s\n",
+                   pool->name[0] ? "pool " : "pools of the cluster file", pool->name, pool->lost_count,
+                   pool->lost_count > 1 ? "s" : "");
+    if (report->unreadable_count > 0)
+        puts("  to see each unreadable register, check this file with --json");
 }
 
 static void print_outcome(const struct import *import, const struct areg_backup_report *report, enum areg_error error)
@@ -164,6 +173,56 @@ static enum exit_code check_order(struct import *import, const struct backup_fil
     if (*is_chain && first_with_pool < files->count && !import->is_check)
         import->first_position = first_with_pool;
     return EXIT_CODE_OK;
+}
+
+/* `named_pools` also has the pools of which the file has only the deletion. */
+static bool has_live_pool(const struct areg_backup_report *report, const char *pool)
+{
+    for (size_t i = 0; i < report->pool_count; i++)
+        if (strcmp(report->pools[i].name, pool) == 0)
+            return true;
+    return false;
+}
+
+static bool read_header(const char *path, struct areg_backup_report *report)
+{
+    const struct areg_import_options options = {.progress = lacks_header};
+    *report = (struct areg_backup_report){.struct_bytes = sizeof *report};
+    return is_regular(path) && areg_import_check(path, &options, report) != AREG_ENOMEM && report->id;
+}
+
+/* NULL: there is none. */
+static const char *last_file_with_pool(const struct backup_files *files, const char *pool)
+{
+    struct areg_backup_report report;
+    for (size_t i = files->count; i-- > 0;)
+        if (read_header(files->paths[i], &report) && has_named_pool(&report, pool) && has_live_pool(&report, pool))
+            return files->paths[i];
+    return NULL;
+}
+
+/* The first file after a pool's deletion would empty the pool, and a later one would fill it with the default pool. */
+static enum exit_code check_pool(const struct import *import, const struct backup_files *files, bool is_chain)
+{
+    const char *pool = import->listed_pool;
+    const char *path = files->paths[files->count - 1];
+    struct areg_backup_report report;
+    if (!read_header(path, &report) || report.pool[0] || has_live_pool(&report, pool))
+        return EXIT_CODE_OK;
+    const bool has_deletion = has_named_pool(&report, pool);
+    if (has_deletion && is_chain && (import->options.flags & AREG_IMPORT_KEEP_EXISTING))
+        return EXIT_CODE_OK; /* It deletes nothing, and takes the values of the earlier files. */
+    __attribute__((cleanup(backup_files_fini))) struct backup_files all = {0};
+    char why[WHY_TEXT_BYTES];
+    const bool has_all = files->folder && backup_files_of_folder(&all, import->call->words[0], why) == AREG_OK;
+    const char *last = has_all || is_chain ? last_file_with_pool(has_all ? &all : files, pool) : NULL;
+    if (!has_deletion && (!last || report.damage_count > 0))
+        return EXIT_CODE_OK;
+    return call_fail(import->call, EXIT_CODE_NOT_FOUND,
+                     "%s %s the pool %s; nothing was written. Name the files from the full export up to the last one "
+                     "that has the pool: %s",
+                     path, has_deletion ? "has only the deletion of" : "lacks", pool,
+                     last ? last : "the one before this file");
 }
 
 /* Bit i stands for key i; without keys, bit 0 for any. */
@@ -261,8 +320,8 @@ static enum exit_code import_forwards(struct import *import, const struct backup
     enum exit_code code = EXIT_CODE_OK;
     for (size_t i = import->first_position; i < files->count; i++) {
         const bool is_newest = i == files->count - 1;
-        import->options.flags =
-            flags | (import->is_of_chain && !is_newest ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0);
+        const bool is_superseded = !import->is_check && import->is_of_chain && !is_newest;
+        import->options.flags = flags | (is_superseded ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0);
         *error = import_file(import, files->paths[i], &report);
         if (*error && (*error != AREG_ENOTFOUND || is_newest))
             code = fail_import(import, &report, *error);
@@ -335,6 +394,8 @@ static enum exit_code find_and_import(struct import *import)
     bool is_chain = false;
     if (!code)
         code = check_order(import, &files, &is_chain);
+    if (!code && writes && import->listed_pool)
+        code = check_pool(import, &files, is_chain);
     if (!code && writes && is_part(&import->options) && is_regular(files.paths[files.count - 1]))
         code = check_part(import, files.paths[files.count - 1]);
     if (!code && (!writes || call_open(call, &import->client, &code)))
@@ -346,9 +407,15 @@ static enum exit_code find_and_import(struct import *import)
 /* Each file of a chain asks for the same compactions. A pool is missing only where it is not skipped. */
 static void show_problem(const struct areg_problem *problem, void *arg)
 {
-    const struct import *import = arg;
-    if (problem->kind != AREG_PROBLEM_POOL || !(import->options.flags & AREG_IMPORT_SKIP_POOLS) || import->listed_pool)
-        backup_display_problem(problem, arg);
+    struct import *import = arg;
+    if (problem->kind == AREG_PROBLEM_UNREADABLE && import->is_check && !import->is_json)
+        return; /* print_check() sums them up. */
+    if (problem->kind == AREG_PROBLEM_POOL) {
+        if (import->listed_pool ? import->has_shown_advice : (import->options.flags & AREG_IMPORT_SKIP_POOLS) != 0)
+            return;
+        import->has_shown_advice = true;
+    }
+    backup_display_problem(problem, arg);
 }
 
 static enum exit_code run_import(struct call *call)

@@ -37,7 +37,7 @@ static enum areg_error read_file(struct job *job, size_t position, struct areg_c
     const char *path = job->files.paths[position];
     struct backup_display display = backup_display_begin(job->call, client, path);
     const struct areg_import_options options = {
-        .flags = position + 1 < job->files.count ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0,
+        .flags = client && position + 1 < job->files.count ? AREG_IMPORT_SKIP_POOLS | AREG_IMPORT_MORE_FILES : 0,
         .progress = backup_display_progress,
         .problem = client ? show_problem : NULL,
         .arg = &display};

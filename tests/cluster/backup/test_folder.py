@@ -16,7 +16,7 @@ import proxy
 from harness import must
 from library import areg
 
-REFUSED, PARTIAL = 9, 12
+NOT_FOUND, REFUSED, PARTIAL = 3, 9, 12
 ORDERS = {b"orders/%02d" % number: b"paid" for number in range(40)}
 
 
@@ -91,6 +91,11 @@ class Guard(Case):
         self.night(cluster=other)
         self.assertEqual(self.kinds(), ["full"] * 4 + ["incremental"])
         self.assert_refused("another cluster")
+
+    def test_the_refusal_of_another_cluster_advises_no_full_export(self) -> None:
+        must(self.cluster.reconfig("pool", "create", "named", "--code=repl:1", "--shards=1", "--force"))
+        self.night()
+        self.assertNotIn("full export", self.night(code=REFUSED, cluster=self.other_cluster()))
 
     def test_an_export_keeps_the_file_of_another_cluster(self) -> None:
         former = self.files()[0].read_bytes()
@@ -222,6 +227,32 @@ class Guard(Case):
         self.assertEqual([file.name[:6] for file in self.files()], ["000003", "000004"])
 
 
+class DeletedPool(Case):
+    def test_its_import_writes_nothing_and_names_the_last_file_that_has_it(self) -> None:
+        self.start("s1")
+        cluster = self.cluster
+        creation = "pool", "create", "cache", "--code=repl:1", "--shards=1", "--transactional", "--force"
+        must(cluster.reconfig(*creation))
+        for key in "ab":
+            must(cluster.areg("put", "--pool=cache", key, "1"))
+            self.night()
+        good = self.files()
+        must(cluster.reconfig("pool", "delete", "cache", "--yes"))
+        for flag in "--force", "--chain=9", "--chain=1":
+            self.night("--consistent", flag)
+            result = cluster.areg("import", "--pool=cache", self.folder)
+            self.assertEqual(result.returncode, NOT_FOUND, result)
+            self.assertIn(f"has the pool: {good[-1]}", result.stderr.decode())
+        must(cluster.reconfig(*creation))
+        files = self.files()
+        must(cluster.areg("import", "--pool=cache", "--keep-existing", *files[:3]))
+        self.assertEqual(cluster.areg("ls", "--pool=cache").stdout, b"a\nb\n")
+        self.assertEqual(must(cluster.areg("import", "--pool=cache", *good)).stderr.count(b"pool compact"), 1)
+        for words in [files[2]], files[:3], files[:4], [self.folder]:
+            self.assertEqual(cluster.areg("import", "--pool=cache", *words).returncode, NOT_FOUND, words)
+            self.assertEqual(cluster.areg("ls", "--pool=cache").stdout, b"a\nb\n")
+
+
 class BadNights(Case):
     def setUp(self) -> None:
         self.start("s1", "s2", more_pools=['{ name = "far"; prefix = "far/"; code = "repl:1"; on = ["s2"]; '
@@ -249,8 +280,12 @@ class BadNights(Case):
             self.assertEqual([record.data for record in client.log("far/log").read()], records)
         self.hosts["s2"].start()
         self.night()
-        self.assertNotRegex(must(self.other_cluster().reconfig("restore", self.folder, "--yes")).stderr,
-                            b"unreadable|lacks")
+        restored = must(self.other_cluster().reconfig("restore", self.folder, "--yes"))
+        self.assertNotRegex(restored.stderr, b"unreadable|lacks")
+        self.assertEqual(restored.stdout.count(b", partial"), 1)
+        checked = must(self.cluster.areg("import", "--check", self.folder))
+        self.assertRegex(checked.stdout, rb", partial.*\n  pool far: the export could not read 2 keys")
+        self.assertNotIn(b"unreadable", checked.stderr)
         self.assertEqual(must(self.other_cluster().areg("import", self.folder)).stderr.count(b"pool compact"), 1)
         self.night("--keep=1", "--chain=1")
         self.assertEqual((self.kinds(), self.missing()), (["full"], []))
