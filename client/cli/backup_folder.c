@@ -140,24 +140,39 @@ static enum areg_error add_indexed(struct backup_files *files, const char *folde
 
 /* ---------------------------------------------------------------- the disk */
 
-/* Returns the length of the table's longest mount point at or above `path`; 0 for "/". SIZE_MAX: it is unreadable. */
-static size_t find_mount_point(const char *table_path, const char path[PATH_MAX])
+struct mount_point {
+    size_t bytes; /* of its path; 0 for "/". SIZE_MAX: the table is unreadable */
+    bool is_bind;
+};
+
+/* The table's longest mount point at or above `path`. */
+static struct mount_point find_mount_point(const char *table_path, const char path[PATH_MAX])
 {
     char line[4 * PATH_MAX];
     struct mntent entry;
-    size_t found_bytes = 0;
+    struct mount_point found = {0};
     FILE *table = setmntent(table_path, "re");
     if (!table)
-        return SIZE_MAX;
+        return (struct mount_point){.bytes = SIZE_MAX};
     while (getmntent_r(table, &entry, line, sizeof line)) {
         size_t bytes = strlen(entry.mnt_dir);
         while (bytes > 0 && entry.mnt_dir[bytes - 1] == '/')
             bytes--;
-        if (strncmp(path, entry.mnt_dir, bytes) == 0 && (path[bytes] == '/' || path[bytes] == 0))
-            found_bytes = u64_max(found_bytes, bytes);
+        if (bytes > found.bytes && strncmp(path, entry.mnt_dir, bytes) == 0 && (path[bytes] == '/' || path[bytes] == 0))
+            found = (struct mount_point){bytes, hasmntopt(&entry, "bind") || hasmntopt(&entry, "rbind")};
     }
     endmntent(table);
-    return found_bytes;
+    return found;
+}
+
+/* The sandbox of a service binds its folders to themselves, which mounts no disk. */
+static bool is_on_parent_device(const char *point)
+{
+    char parent[PATH_MAX + sizeof "/.."];
+    struct stat own;
+    struct stat above;
+    snprintf(parent, sizeof parent, "%s/..", point);
+    return stat(point, &own) == 0 && stat(parent, &above) == 0 && own.st_dev == above.st_dev;
 }
 
 bool backup_folder_lacks_mount(const char *folder, char point[PATH_MAX])
@@ -167,11 +182,12 @@ bool backup_folder_lacks_mount(const char *folder, char point[PATH_MAX])
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): it changes only `copy` */
     if (!realpath(folder, point) && !realpath(dirname(copy), point))
         return false;
-    const size_t wanted_bytes = find_mount_point("/etc/fstab", point);
-    if (wanted_bytes == SIZE_MAX || wanted_bytes <= find_mount_point("/proc/self/mounts", point))
+    const struct mount_point wanted = find_mount_point("/etc/fstab", point);
+    if (wanted.bytes == 0 || wanted.bytes == SIZE_MAX)
         return false;
-    point[wanted_bytes] = 0;
-    return true;
+    point[wanted.bytes] = 0;
+    return find_mount_point("/proc/self/mounts", point).bytes < wanted.bytes ||
+           (!wanted.is_bind && is_on_parent_device(point));
 }
 
 /* ---------------------------------------------------------------- the files */

@@ -211,6 +211,7 @@ class Guard(Case):
             self.metrics.unlink()
             self.assertIn("/etc/fstab", self.night(code=REFUSED, wrapper=self.in_own_mounts(script)))
             self.assertEqual((list(disk.iterdir()), self.metrics.read_text().split()[-1]), ([], "0"))
+        self.night(code=REFUSED, wrapper=self.in_own_mounts(f"{script}; mount --bind {disk} {disk}"))
         self.night(wrapper=self.in_own_mounts(f"{script}; mount -t tmpfs none {disk}"))
         self.folder = self.cluster.dir / "disk2"
         self.night(wrapper=self.in_own_mounts(script))
