@@ -206,9 +206,9 @@ static void advise_on_racks(struct change_estimate *estimate, const struct map_p
             share > pool->pool.shard_count || count + 2 > 0.8 * share)
             continue;
         note(estimate,
-             "pool %s gives %s only %u slots instead of %.0f, because rack %s is too large; a host without a rack "
+             "pool %s gives %s only %u slot%s instead of %.0f, because rack %s is too large; a host without a rack "
              "counts as a rack",
-             pool->pool.name, map->hosts[i].id.text, count, share, map->hosts[i].rack);
+             pool->pool.name, map->hosts[i].id.text, count, count == 1 ? "" : "s", share, map->hosts[i].rack);
         return;
     }
 }

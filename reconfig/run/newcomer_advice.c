@@ -49,25 +49,66 @@ static bool find_lost(const struct cluster_view *view, struct remedy *lost)
     return true;
 }
 
-/* The newcomer succeeds the host with its id, else that with its address, else the first one that needs a successor. */
-static bool name_heir(const struct cluster_view *view, const struct member *newcomer, struct advised_command *command)
+/* ---------------------------------------------------------------- heirs */
+
+/* A new host succeeds the host with its id, else that with its address, else the first one that needs a successor. */
+enum match { MATCH_ID, MATCH_ADDRESS, MATCH_ANY };
+
+static const struct host_asked *find_at(const struct cluster_view *view, const char *address)
 {
-    struct advised_host *best = NULL;
-    unsigned best_rank = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (strcmp(host->address, address) == 0)
+            return host;
+    return NULL;
+}
+
+static bool name_heir(const struct cluster_view *view, const struct member *heir, enum match match,
+                      struct advised_command *command)
+{
+    const struct host_asked *owner = find_at(view, heir->address);
     for (struct advised_host *host = command->hosts; host < command->hosts + command->host_count; host++) {
-        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
-        const unsigned rank = host_id_equal(&host->id, &newcomer->id) ? 3
-                              : asked && strcmp(asked->address, newcomer->address) == 0
-                                  ? 2
-                                  : host->successor == SUCCESSOR_OTHER;
-        if (rank > best_rank && !host->heir) {
-            best = host;
-            best_rank = rank;
+        const bool matches = match == MATCH_ID        ? host_id_equal(&host->id, &heir->id)
+                             : match == MATCH_ADDRESS ? owner && host_id_equal(&host->id, &owner->id)
+                                                      : host->successor == SUCCESSOR_OTHER;
+        if (matches && !host->heir) {
+            *host = (struct advised_host){host->id, SUCCESSOR_NONE, heir};
+            return true;
         }
     }
-    if (best)
-        *best = (struct advised_host){best->id, SUCCESSOR_NONE, newcomer};
-    return best != NULL;
+    return false;
+}
+
+static bool collide(const struct member *a, const struct member *b)
+{
+    return host_id_equal(&a->id, &b->id) || strcmp(a->address, b->address) == 0;
+}
+
+/* Whether the host's id and address are free, apart from those of a host that it would succeed by this match. */
+static bool is_free(const struct cluster_view *view, const struct member *prepared, enum match match,
+                    const struct advised_command *command)
+{
+    for (const struct advised_host *host = command->hosts; host < command->hosts + command->host_count; host++)
+        if (host->heir && collide(host->heir, prepared))
+            return false;
+    const struct host_asked *owner = find_at(view, prepared->address);
+    if (owner && (match == MATCH_ANY || host_is_there(owner)))
+        return false;
+    return match == MATCH_ID || !hosts_find(view->hosts, view->host_count, &prepared->id);
+}
+
+/* The prepared hosts keep the places that their own runs gave them, but leave one. False: the newcomer has none. */
+static bool name_heirs(const struct cluster_view *view, const struct member *newcomer,
+                       const struct prepared_hosts *prepared, struct advised_command *command, struct remedy *used)
+{
+    const bool is_heir =
+        name_heir(view, newcomer, MATCH_ID, command) || name_heir(view, newcomer, MATCH_ADDRESS, command);
+    const unsigned reserved_count = is_heir ? 0 : 1;
+    for (enum match match = MATCH_ID; match <= MATCH_ANY; match++)
+        for (const struct member *host = prepared->at; host < prepared->at + prepared->count; host++)
+            if (advised_command_count(command, SUCCESSOR_OTHER) > reserved_count && !collide(host, newcomer) &&
+                is_free(view, host, match, command) && name_heir(view, host, match, command))
+                used->hosts[used->host_count++].id = host->id;
+    return is_heir || name_heir(view, newcomer, MATCH_ANY, command);
 }
 
 /* ---------------------------------------------------------------- several lost hosts */
@@ -76,9 +117,8 @@ static bool name_heir(const struct cluster_view *view, const struct member *newc
 static bool joins_all_pools(const struct cluster_view *view, const struct member *newcomer)
 {
     const struct map *map = view->shards.map;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_id_equal(&host->id, &newcomer->id) || strcmp(host->address, newcomer->address) == 0)
-            return false;
+    if (hosts_find(view->hosts, view->host_count, &newcomer->id) || find_at(view, newcomer->address))
+        return false;
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shards_founded_map(&view->shards) ? !map_pool_of_shard(map, shard->shard)->is_on_all
                                               : shard->current.member_count < view->host_count)
@@ -97,6 +137,15 @@ static bool has_enough_hosts(const struct cluster_view *view, unsigned lost_coun
     return map != NULL;
 }
 
+/* Whether a host has been added, and waits for its first shard. */
+static bool has_added_host(const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && host->membership_count == host->map_count && is_kept(view, host))
+            return true;
+    return false;
+}
+
 /* ---------------------------------------------------------------- the advice */
 
 static void append(struct newcomer_advice *advice, struct advised_command command)
@@ -105,18 +154,34 @@ static void append(struct newcomer_advice *advice, struct advised_command comman
     advice->commands[advice->command_count++] = command;
 }
 
+/* An added host cannot be named as an heir. It gets the slots of the hosts that are removed. */
+static void append_with_removal(struct newcomer_advice *advice, const struct advised_command *all)
+{
+    struct advised_command removal = {.verb = VERB_HOST_REMOVE, .is_detached = true};
+    struct advised_command replacement = {.verb = VERB_REPLACE};
+    for (const struct advised_host *host = all->hosts; host < all->hosts + all->host_count; host++) {
+        struct advised_command *command = host->successor == SUCCESSOR_OTHER ? &removal : &replacement;
+        command->hosts[command->host_count++] = *host;
+    }
+    append(advice, removal);
+    append(advice, replacement);
+}
+
 /* With several hosts down, the map collects their successors, and the last of these completes the change. */
-static void advise_change(const struct cluster_view *view, const struct member *newcomer, const struct remedy *lost,
+static void advise_change(const struct cluster_view *view, const struct member *newcomer,
+                          const struct prepared_hosts *prepared, const struct remedy *lost,
                           struct newcomer_advice *advice)
 {
     struct advised_command replacement = advised_command_for(VERB_REPLACE, lost);
-    const bool is_heir = name_heir(view, newcomer, &replacement);
-    if (advised_command_count(&replacement, SUCCESSOR_OTHER) == 0) {
+    const bool is_heir = name_heirs(view, newcomer, prepared, &replacement, &advice->prepared);
+    const unsigned heirless_count = advised_command_count(&replacement, SUCCESSOR_OTHER);
+    if (heirless_count == 0) {
         if (lost->host_count > 0)
             append(advice, replacement);
         if (!is_heir)
             append(advice, advice->usual);
-    } else if (advice->down.host_count == lost->host_count && joins_all_pools(view, newcomer)) {
+    } else if (advice->prepared.host_count == 0 && advice->down.host_count == lost->host_count &&
+               joins_all_pools(view, newcomer)) {
         struct advised_command addition = advice->usual;
         addition.is_detached = true;
         append(advice, addition);
@@ -124,6 +189,8 @@ static void advise_change(const struct cluster_view *view, const struct member *
             append(advice, advised_command_for(VERB_HOST_REMOVE, lost));
         else
             advice->kind = NEWCOMER_NEEDS_MORE;
+    } else if (has_added_host(view) && has_enough_hosts(view, heirless_count + 1)) {
+        append_with_removal(advice, &replacement);
     } else {
         advice->kind = NEWCOMER_NEEDS_MORE;
         advice->later = replacement;
@@ -138,14 +205,17 @@ static bool has_pending_without_map(const struct shards *shards)
     return false;
 }
 
-void newcomer_advise(const struct cluster_view *view, const struct member *newcomer, struct newcomer_advice *advice)
+void newcomer_advise(const struct cluster_view *view, const struct member *newcomer,
+                     const struct prepared_hosts *prepared, struct newcomer_advice *advice)
 {
     const struct host_asked *namesake = hosts_find(view->hosts, view->host_count, &newcomer->id);
-    const struct map_host *listed = namesake ? view_find_in_map(view, namesake) : NULL;
-    const bool is_known = listed ? !listed->is_leaving : namesake && is_kept(view, namesake);
+    const struct host_asked *former = namesake ? namesake : find_at(view, newcomer->address);
+    const struct map_host *listed = former ? view_find_in_map(view, former) : NULL;
+    const bool is_known = listed ? !listed->is_leaving : former && is_kept(view, former);
+    const struct host_id *replaced = former ? &former->id : &newcomer->id;
     *advice = (struct newcomer_advice){
         .is_paused = view->shards.map->is_paused,
-        .usual = {is_known ? VERB_REPLACE : VERB_HOST_ADD, 1, {{newcomer->id, SUCCESSOR_NONE, newcomer}}}};
+        .usual = {is_known ? VERB_REPLACE : VERB_HOST_ADD, 1, {{*replaced, SUCCESSOR_NONE, newcomer}}}};
     struct next_step next;
     next_step_take(view, NULL, &next);
     const struct advice *step = next.first.remedy.step == REMEDY_START_HOSTS ? &next.if_gone : &next.first;
@@ -156,14 +226,14 @@ void newcomer_advise(const struct cluster_view *view, const struct member *newco
         !find_lost(view, &lost)) {
         advice->kind = NEWCOMER_NEEDS_STATUS;
         advice->later = step->command;
-        if (!advice->needs_rescue || !name_heir(view, newcomer, &advice->later))
+        if (!advice->needs_rescue || !name_heirs(view, newcomer, prepared, &advice->later, &advice->prepared))
             advice->later = advice->usual;
         return;
     }
     for (const struct remedy_host *host = lost.hosts; host < lost.hosts + lost.host_count; host++)
-        if (host->successor == SUCCESSOR_OTHER && !host_id_equal(&host->id, &newcomer->id))
+        if (host->successor == SUCCESSOR_OTHER && !host_id_equal(&host->id, replaced))
             advice->down.hosts[advice->down.host_count++] = *host;
     if (has_pending_without_map(&view->shards))
         append(advice, (struct advised_command){.verb = VERB_RESUME});
-    advise_change(view, newcomer, &lost, advice);
+    advise_change(view, newcomer, prepared, &lost, advice);
 }

@@ -391,6 +391,7 @@ struct later_host {
     struct cluster_view view;
     struct setup setup;
     struct member member;
+    struct prepared_hosts prepared;
     struct newcomer_advice advice;
     struct allow_record record;
     char path[PATH_MAX]; /* of its folder */
@@ -424,6 +425,28 @@ static void print_allow_command(const struct later_host *later, const char *file
     putchar('\n');
 }
 
+/* A host that has taken the id of a first host has the second key with that name. */
+static bool may_have_joined(const struct later_host *later, const struct host_id *id)
+{
+    const struct allow_list *list = later->view.list;
+    unsigned key_count = 0;
+    for (unsigned i = 0; list && i < list->record_count; i++)
+        key_count += strcmp(list->records[i].name, id->text) == 0;
+    return key_count > 1 || cluster_host_index(later->admin->inquiry->cluster, id) < 0;
+}
+
+/* The settings that init-host writes name no allow file. */
+static void print_allow_setting(const struct later_host *later)
+{
+    const struct cluster_view *view = &later->view;
+    unsigned count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && may_have_joined(later, &host->id))
+            printf("%s %s", count++ == 0 ? "If the " SETUP_HOST_SETTINGS " of" : " or", host->id.text);
+    if (count > 0)
+        puts(" names no allow file, add this line, and restart that host:\n  security.allow = \"allow.conf\";");
+}
+
 /* Hosts on this machine run in their folders, beside that of the new host. */
 static void print_listing_steps(const struct later_host *later)
 {
@@ -444,8 +467,23 @@ static void print_listing_steps(const struct later_host *later)
     }
     if (has_others)
         print_allow_command(later, "/etc/areg/allow.conf");
-    puts("A host from init-host has had no such file. Add this to its " SETUP_HOST_SETTINGS ", and restart it:\n"
-         "  security.allow = \"allow.conf\";\nNext:");
+    print_allow_setting(later);
+    puts("Next:");
+}
+
+/* The view has the list from before the new key. */
+static void print_old_keys(FILE *to, const struct later_host *later)
+{
+    const struct allow_list *list = later->view.list;
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    for (unsigned i = 0; list && i < list->record_count; i++) {
+        const struct allow_record *old = &list->records[i];
+        if (!old->is_removed && old->grant.role == ROLE_HOST && strcmp(old->name, later->member.id.text) == 0)
+            fprintf(to,
+                    "The old key of %s keeps full access. When the new host is a member, run: "
+                    "areg-reconfig allow del %s\n",
+                    old->name, public_key_print(&old->key, key));
+    }
 }
 
 /* `listing` is the outcome of list_key(). */
@@ -464,7 +502,9 @@ static void print_later_steps(struct later_host *later, enum exit_code listing)
         print_copy(setup, index, later->path);
     print_start(setup, index, later->path);
     struct hinted hinted;
-    newcomer_advice_print(hinted_open(&hinted, later->admin->call, stdout), &later->view, &later->advice);
+    FILE *to = hinted_open(&hinted, later->admin->call, stdout);
+    newcomer_advice_print(to, &later->view, &later->advice);
+    print_old_keys(to, later);
     hinted_close(&hinted);
 }
 
@@ -492,6 +532,16 @@ static enum exit_code write_later_host(struct later_host *later)
     return code;
 }
 
+/* A folder from before this time may be that of a host which has since been removed, or lost. */
+static uint64_t last_change_ns(const struct shards *shards)
+{
+    uint64_t last_ns = 0;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->current.time_ns > last_ns)
+            last_ns = shard->current.time_ns;
+    return last_ns;
+}
+
 /* Hosts on one machine need different ports for their metrics. */
 static void list_other_hosts(struct later_host *later)
 {
@@ -503,7 +553,7 @@ static void list_other_hosts(struct later_host *later)
         status_copy_text(&host->status.metrics_address, later->setup.hosts[i].metrics,
                          sizeof later->setup.hosts[i].metrics);
     }
-    setup_add_prepared(&later->setup, later->parent);
+    setup_add_prepared(&later->setup, later->parent, last_change_ns(&later->view.shards), &later->prepared);
 }
 
 static enum exit_code prepare_later_host(struct later_host *later, const struct setup_wish *wish)
@@ -535,7 +585,7 @@ static enum exit_code prepare_later_host(struct later_host *later, const struct 
     }
     later->member.id = own->id;
     memcpy(later->member.address, own->address, sizeof own->address);
-    newcomer_advise(view, &later->member, &later->advice);
+    newcomer_advise(view, &later->member, &later->prepared, &later->advice);
     return setup->join_count > 0 ? EXIT_CODE_OK : admin_fail(admin, AREG_EUNAVAIL);
 }
 

@@ -7,6 +7,7 @@
 #include "core/cli/file.h"
 #include "core/grant_limits.h"
 #include "core/os/replacement.h"
+#include "core/time_units.h"
 #include "net/crypto/key_file.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/signals.h"
@@ -312,23 +313,46 @@ static void add_prepared(struct setup *setup, const config_t *conf)
         snprintf(setup->hosts[index].metrics, sizeof setup->hosts[index].metrics, "%s", metrics);
 }
 
-void setup_add_prepared(struct setup *setup, const char *parent)
+static void add_recent(struct prepared_hosts *recent, const config_t *conf)
 {
-    DIR *dir = opendir(parent);
-    if (!dir)
+    struct member host = {0};
+    const char *id;
+    const char *address;
+    if (recent->count == HOST_COUNT_MAX || !config_lookup(conf, "join") || !config_lookup_string(conf, "id", &id) ||
+        !host_id_parse(id, &host.id) || !config_lookup_string(conf, "listen", &address) || !address_is_valid(address))
         return;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's */
-    for (const struct dirent *entry; (entry = readdir(dir));) {
+    snprintf(host.address, sizeof host.address, "%s", address);
+    recent->at[recent->count++] = host;
+}
+
+/* 0: unknown. The key is the better sign, because admins edit the settings. */
+static uint64_t folder_made_ns(const struct setup *setup, const char *parent, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat file;
+    snprintf(path, sizeof path, "%s/%s/%s", parent, name, setup->is_open ? SETUP_HOST_SETTINGS : HOST_KEY_NAME);
+    return stat(path, &file) == 0 ? (uint64_t)file.st_mtim.tv_sec * SECOND + (uint64_t)file.st_mtim.tv_nsec : 0;
+}
+
+void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_ns, struct prepared_hosts *recent)
+{
+    struct dirent **entries = NULL;
+    const int count = scandir(parent, &entries, NULL, versionsort);
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
         char path[PATH_MAX];
         char why[CONF_WHY_BYTES];
         config_t conf;
-        snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, entry->d_name);
-        if (entry->d_name[0] == '.' || conf_open(&conf, path, why) != AREG_OK)
-            continue;
-        add_prepared(setup, &conf);
-        config_destroy(&conf);
+        snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, name);
+        if (name[0] != '.' && conf_open(&conf, path, why) == AREG_OK) {
+            add_prepared(setup, &conf);
+            if (folder_made_ns(setup, parent, name) > since_ns)
+                add_recent(recent, &conf);
+            config_destroy(&conf);
+        }
+        free(entries[i]);
     }
-    closedir(dir);
+    free(entries);
 }
 
 /* The absolute path of a directory that is missing or empty. */

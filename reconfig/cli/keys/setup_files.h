@@ -12,6 +12,7 @@
 
 #include "core/allow.h"
 #include "reconfig/cli/keys/setup.h"
+#include "reconfig/run/newcomer_advice.h"
 
 #include <limits.h>
 
@@ -27,8 +28,10 @@
  */
 enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
                             struct allow_record *later_key, char why[WHY_TEXT_BYTES]) MUST_USE;
-/** Before setup_make_later(): add the hosts for which init-host has made a folder in `parent`, unless they are listed.
+/**
+ * Before setup_make_later(): add the hosts for which init-host has made a folder in `parent`, unless they are listed.
+ * `recent` gets those whose folders it has made after `since_ns`, in the order of their names.
  */
-void setup_add_prepared(struct setup *setup, const char *parent);
+void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_ns, struct prepared_hosts *recent);
 
 #endif

@@ -29,8 +29,8 @@ void change_estimate_print(const struct change_estimate *estimate, const struct 
                 units_print_age(change_estimate_seconds(estimate), time),
                 units_print_bytes(change_estimate_rate(estimate), more),
                 change_estimate_rate(estimate) == after->bytes_per_s ? "the limit" : "assumed");
-        fprintf(to, "  %-10s %s afterwards: %u slots, about %s, %.0f %% of its capacity\n", "fullest",
-                after->hosts[estimate->fullest].id.text, fullest->slot_count,
+        fprintf(to, "  %-10s %s afterwards: %u slot%s, about %s, %.0f %% of its capacity\n", "fullest",
+                after->hosts[estimate->fullest].id.text, fullest->slot_count, fullest->slot_count == 1 ? "" : "s",
                 units_print_bytes((uint64_t)fullest->bytes, bytes), host_estimate_percent(fullest));
     }
     for (unsigned i = 0; i < estimate->notes.count; i++)

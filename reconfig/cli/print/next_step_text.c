@@ -46,6 +46,10 @@ static void print_hosts(FILE *to, const char *before, const struct remedy *remed
 
 void newcomer_advice_print(FILE *to, const struct cluster_view *view, const struct newcomer_advice *advice)
 {
+    if (advice->prepared.host_count > 0)
+        print_hosts(to,
+                    "Skip the change that earlier runs of init-host printed, but start their hosts:", &advice->prepared,
+                    "\n");
     if (advice->kind == NEWCOMER_NEEDS_STATUS) {
         fputs("The cluster cannot be changed now. For the cause and the next step, run: areg-reconfig status\n", to);
         print_command_line(to,
@@ -56,7 +60,8 @@ void newcomer_advice_print(FILE *to, const struct cluster_view *view, const stru
     }
     if (advice->down.host_count > 0) {
         print_hosts(to, "These members are down:", &advice->down, ". ");
-        print_command_line(to, "If you can start them, do so, and run: ", view, &advice->usual);
+        if (advice->prepared.host_count == 0)
+            print_command_line(to, "If you can start them, do so, and run: ", view, &advice->usual);
         fputs("If they are lost:\n", to);
     }
     for (unsigned i = 0; i < advice->command_count; i++)

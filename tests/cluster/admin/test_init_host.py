@@ -15,18 +15,18 @@ START = r"(?m)^.* &\n"
 
 
 class InitHost(unittest.TestCase):
-    def init(self, count):
+    def init(self, count, shards=2):
         """Returns the lines that start the hosts."""
         self.site = self.enterContext(harness.Clients("init-host", secure=True))
         self.setup = self.site.dir / "setup"
         self.hosts = {}
         self.addresses = {f"s{i}": f"127.0.0.1:{harness.free_port()}" for i in range(1, count + 1)}
-        flags = ["--transactional", "--shards", "2", "--metrics", "none", "-o", self.setup, f"repl:{count}"]
+        flags = ["--transactional", "--shards", shards, "--metrics", "none", "-o", self.setup, f"repl:{count}"]
         self.site.seeds = str(self.setup / "admin/client.conf")
         return re.findall(START, self.print("init", *flags, *self.addresses.values()))
 
-    def begin(self, count):
-        self.paste("".join(self.init(count)))
+    def begin(self, count, shards=2):
+        self.paste("".join(self.init(count, shards)))
         self.await_members(*self.addresses)
         must(self.site.areg("put", "key", "value"))
 
@@ -69,6 +69,9 @@ class InitHost(unittest.TestCase):
         self.paste("".join(re.findall(START, text)))
         must(harness.finish(command, harness.COMMAND_SECONDS_MAX))
 
+    def key_of(self, name):
+        return re.search(r'public = "(\w+)"', (self.setup / name / "host.secret").read_text())[1]
+
     def lose(self, *names):
         for name in names:
             self.hosts[name].kill()
@@ -90,10 +93,15 @@ class InitHost(unittest.TestCase):
         self.paste_with_slow_start(self.init_host("s4"))
         self.await_members("s1", "s2", "s4")
         self.lose("s4")
-        self.paste(self.init_host("s4"))
+        old_key = self.key_of("s4")
+        self.paste(text := self.init_host("s4"))
         self.await_members("s1", "s2", "s4")
+        self.assertIn(f"allow del {old_key}", text)
+        if harness.IS_SLOW:
+            self.paste("  " + text.rpartition("run: ")[2])
         self.lose("s4")
-        self.paste(self.init_host("s5", self.addresses["s4"]))
+        self.paste(text := self.init_host("s5", self.addresses["s4"]))
+        self.assertNotRegex(text, "host add|allow del")
         self.await_members("s1", "s2", "s5")
 
     def test_the_new_host_replaces_a_lost_one_also_with_its_id_or_its_address(self):
@@ -168,6 +176,34 @@ class InitHost(unittest.TestCase):
             self.paste(self.init_host(name))
         self.await_members("s1", "s2", "s3", "s6", "s7")
 
+    @harness.slow
+    def test_the_second_run_completes_the_command_of_the_first_and_ignores_former_members(self):
+        self.begin(5)
+        self.print("auto-rebuild", "1h")
+        for *lost, first, second in ("s1", "s3", "s6", "s7"), ("s6", "s7", "s8", "s9"), ("s8", "s9", "s8", "s10"):
+            self.lose(*lost)
+            self.paste(text := self.init_host(first, self.addresses[lost[0]] if first not in lost else None))
+            self.assertIn(f"replace {lost[1]} NEW@ADDRESS", text)
+            self.assertNotIn("host add", text)
+            self.paste(text := self.init_host(second))
+            self.assertIn(f"replace {lost[0]} {first}@", text)
+            self.await_members("s2", "s4", "s5", first, second)
+
+    @harness.slow
+    def test_only_the_second_new_host_has_the_address_of_a_lost_one(self):
+        self.begin(5)
+        self.lose("s1", "s3")
+        self.paste(self.init_host("s6"))
+        self.paste(self.init_host("s7", self.addresses["s1"]))
+        self.await_members("s2", "s4", "s5", "s6", "s7")
+
+    @harness.slow
+    def test_the_plan_of_an_addition_counts_one_slot_in_the_singular(self):
+        self.begin(3, shards=1)
+        self.paste(re.search(START, self.init_host("s4"))[0])
+        plan = self.print("plan", "host", "add", f"s4@tcp://{self.addresses['s4']}", "--weight", "100")
+        self.assertIn(" 1 slot,", plan)
+
     def test_a_member_without_its_disk_is_rebuilt_first(self):
         self.begin(3)
         self.lose("s3")
@@ -198,10 +234,12 @@ class InitHost(unittest.TestCase):
         starts = ""
         for name in ("s4", "s5"):
             listing, _, rest = self.init_host(name, code=UNAVAILABLE).partition("Next:")
+            self.assertNotIn("security.allow", listing)
             self.paste(listing)
             self.hosts["s1"].send_signal(signal.SIGHUP)
             starts += re.search(START, rest)[0]
-        rescue = rest.rpartition("host: ")[2].replace("NEW@ADDRESS", f"s4@tcp://{self.addresses['s4']}")
+        rescue = rest.rpartition("host: ")[2]
+        self.assertRegex(rescue, "s2=s4@.* s3=s5@")
         self.paste_with_slow_start(f"{starts}  {rescue}")
         self.await_members("s1", "s4", "s5")
 
@@ -211,18 +249,19 @@ class InitHost(unittest.TestCase):
         self.lose("s1")
         self.paste(first := self.init_host("s4"))
         self.await_members("s2", "s3", "s4")
-        key = re.search(r'public = "(\w+)"', (self.setup / "s4/host.secret").read_text())[1]
+        key = self.key_of("s4")
         self.site.seeds = str(client := self.setup / "admin/later.conf")
         client.write_text(f'seeds = ["tcp://{self.addresses["s4"]}/{key}"]; security.secret = "admin.secret";')
         self.lose("s2", "s3")
         steps = [self.init_host(name, code=UNAVAILABLE).split("Next:") for name in ("s5", "s6")]
+        self.assertIn("aregd.conf of s4 names", steps[0][0])
         self.paste(steps[0][0] + steps[1][0])
         with open(self.setup / "s4/aregd.conf", "a") as settings:
             settings.write(steps[0][0].splitlines()[-1])
         self.lose("s4")
         self.paste(re.search(START, first)[0] + steps[0][1] + steps[1][1])
         rescue = steps[1][1].rpartition("host: ")[2]
-        self.paste("  " + rescue.replace("NEW@ADDRESS", f"s5@tcp://{self.addresses['s5']}"))
+        self.paste("  " + rescue)
         self.await_members("s4", "s5", "s6")
         self.assertNotIn("not closed", self.print("secure"))
 
