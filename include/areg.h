@@ -1385,7 +1385,7 @@ struct areg_backup_report {
     char named_pools[2176];             /* import: the file's pools that are reached by name, separated by spaces */
     /* Since 0.3.0. */
     uint64_t flags;               /* AREG_EXPORT_CONSISTENT, _HAS_SETUP, _HALF_RESTORED: what the file is */
-    uint64_t missing_shard_count; /* shards that the file lacks, because they had no quorum */
+    uint64_t missing_shard_count; /* shards that the file lacks: they had no quorum, or were half imported */
     uint64_t staged_count;        /* consistent export: registers that it has read, before it writes the file */
     uint64_t instant_count;       /* the same: pools that are as of one instant. Those of the cluster file are one */
     uint64_t pause_ms;            /* the same: the longest time for which it has delayed writers */

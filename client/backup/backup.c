@@ -167,7 +167,8 @@ static void note_missing_pool(struct backup *backup, const char *name)
         text_append(backup->missing_pools, sizeof backup->missing_pools, " %s", name);
 }
 
-static bool give_up_shard(struct backup *backup, uint32_t shard)
+/* `why` completes the clause "shard 3 of the pool orders ...". */
+static bool leave_out_shard(struct backup *backup, uint32_t shard, const char *why)
 {
     if (shard_table_find(&backup->missing, shard))
         return true;
@@ -182,9 +183,21 @@ static bool give_up_shard(struct backup *backup, uint32_t shard)
     if (shard == MAP_SHARD)
         backup_problem(backup, problem, "the map has no quorum, so the pools are those in a host's copy of it");
     else
-        backup_problem(backup, problem, "shard %u of the pool %s has no quorum; the export lacks its keys", shard,
-                       pool);
+        backup_problem(backup, problem, "shard %u of the pool %s %s; the export lacks its keys", shard, pool, why);
     return true;
+}
+
+static bool give_up_shard(struct backup *backup, uint32_t shard)
+{
+    return leave_out_shard(backup, shard, "has no quorum");
+}
+
+bool backup_leave_out_pool(struct backup *backup, const char *why)
+{
+    const struct shard_range shards = backup_shards(backup);
+    for (uint32_t i = 0; i < shards.count && leave_out_shard(backup, shards.first + i, why); i++)
+        continue;
+    return !backup->error;
 }
 
 static const struct map *take_copy_of_map(struct backup *backup)

@@ -115,6 +115,8 @@ bool backup_probe(struct backup *backup, struct slice key);
  * export gives up the shards that are silent; other errors are left to later operations.
  */
 bool backup_probe_shards(struct backup *backup, struct slice prefix);
+/** In a partial export: give up all shards of the call's pool. `why` is a predicate, such as "has no quorum". */
+bool backup_leave_out_pool(struct backup *backup, const char *why);
 /** Whether a partial export has given up the shard of this key. */
 bool backup_misses_key(const struct backup *backup, struct slice key);
 /** After backup_cluster(): whether backup_pools() use this shard for keys with the prefix, and it is not given up. */

@@ -50,9 +50,9 @@ void contents_note_end(const struct reader *reader, bool has_all_shards)
     backup->report.missing_instant_count = end->missing_instant_count;
     if (backup->report.missing_shard_count > 0)
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_SHARD},
-                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s without a quorum%s%s",
-                       end->missing_shard_count, end->missing_shard_count > 1 ? "s" : "",
-                       end->missing_pools[0] ? ", in these pools: " : "", end->missing_pools);
+                       "this export is partial: it lacks the keys of %" PRIu64 " shard%s%s%s", end->missing_shard_count,
+                       end->missing_shard_count > 1 ? "s" : "", end->missing_pools[0] ? ", in these pools: " : "",
+                       end->missing_pools);
     if (end->missing_instant_count > 0) {
         backup->report.flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_NO_INSTANT},

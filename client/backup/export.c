@@ -464,6 +464,32 @@ static bool is_of_other_cluster(const struct exporter *exporter, const struct re
     return reader->header.origin.id && reader->header.origin.id != exporter->origin.id;
 }
 
+static void note_half_restored(struct backup *backup, const struct restore_state *state)
+{
+    backup->report.flags |= AREG_EXPORT_HALF_RESTORED;
+    backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
+                   "the %s%s has an unfinished %s, so the export may lack data", state->pool[0] ? "pool " : "cluster",
+                   state->pool, state->is_import ? "import" : "restore");
+}
+
+/* A partial export leaves out a pool by name that is half imported, so that its chain keeps the pool's values. */
+static bool note_imports_of_pools(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    for (unsigned i = 1; i < exporter->pool_count && !backup->error; i++) {
+        struct restore_state state = {0};
+        backup->pool = exporter->pools[i];
+        if (export_is_deleted(&backup->pool) || !restore_state_add_import(backup, &state) || !state.is_open)
+            continue;
+        if (backup->is_partial)
+            backup_leave_out_pool(backup, "is half imported");
+        else
+            note_half_restored(backup, &state);
+    }
+    backup->pool = exporter->pools[0];
+    return !backup->error;
+}
+
 /* The export of a prefix must not need any other shards. */
 static bool note_restore(struct exporter *exporter)
 {
@@ -474,12 +500,9 @@ static bool note_restore(struct exporter *exporter)
     if (!restore_state_read(backup, &state))
         return false;
     exporter->origin.restored_id = state.restored_id;
-    if (state.is_open) {
-        backup->report.flags |= AREG_EXPORT_HALF_RESTORED;
-        backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
-                       "the cluster has an unfinished %s, so the export may lack data",
-                       state.is_import ? "import" : "restore");
-    }
+    if (!state.is_open)
+        return note_imports_of_pools(exporter);
+    note_half_restored(backup, &state);
     return true;
 }
 
@@ -582,7 +605,7 @@ static bool finish(struct exporter *exporter)
     if (report->missing_instant_count > 0)
         report->flags &= ~(uint64_t)AREG_EXPORT_CONSISTENT;
     if (report->missing_shard_count > 0)
-        return backup_fail(backup, AREG_ECORRUPT, "some shards have no quorum; the export has the keys of all others");
+        return backup_fail(backup, AREG_ECORRUPT, "some shards are missing; the export has the keys of all others");
     if (report->unreadable_count > 0)
         return backup_fail(backup, AREG_ECORRUPT,
                            "some registers are unreadable or missing; the export has all others");

@@ -61,15 +61,26 @@ static uint64_t journal_id(const struct importer *importer, uint64_t export_id)
     return export_id ^ selection_digest(&importer->selection);
 }
 
+/* Whether the import covers all keys of the journal in use. The pools of the cluster file share one. */
+static bool covers_journal(const struct importer *importer)
+{
+    const struct backup *backup = importer->backup;
+    const bool is_of_one_pool = importer->reader.header.pool[0] || backup->own_pool[0];
+    const bool is_shared = !backup_new_pool(backup)[0] && (!backup->cluster || backup->cluster->pool_count > 1);
+    return selection_is_whole(&importer->selection) && importer->reader.prefix.bytes == 0 &&
+           !(is_of_one_pool && is_shared);
+}
+
 static enum journal_mode mode_at(const struct importer *importer, uint64_t offset)
 {
-    const bool is_of_all = selection_is_whole(&importer->selection) && importer->reader.prefix.bytes == 0 &&
-                           !importer->reader.header.pool[0] && !importer->backup->own_pool[0];
+    const struct import_pool *pool = importer->pool;
+    /* The files after the one with a pool's deletion do not name that pool. */
+    const bool has_more = pool->needs_repetition || (importer->has_more_files && !pool->source.is_deleted);
     if (importer->keeps_existing)
         return JOURNAL_KEEPS_EXISTING;
-    if (!is_of_all)
+    if (!covers_journal(importer))
         return JOURNAL_OVERWRITES;
-    return offset != JOURNAL_COMPLETE || importer->has_more_files ? JOURNAL_RESTORES : JOURNAL_RESTORED;
+    return offset != JOURNAL_COMPLETE || has_more ? JOURNAL_RESTORES : JOURNAL_RESTORED;
 }
 
 static bool add_to_journal(struct importer *importer, uint64_t offset)
@@ -287,10 +298,13 @@ static bool import_pool(struct importer *importer)
     use_pool(importer, pool);
     if (!list_imported(importer))
         return false;
+    const uint64_t refused_count = importer->writes.refused_count;
     while (reader->has_record && backup_tick(importer->backup) && note_progress(importer) && import_next(importer))
         continue;
     importer->journal_ns = 0; /* A repeated import shall skip the pool. */
-    return writes_finish(&importer->writes, UINT64_MAX) && (!reader->has_more || note_progress(importer));
+    const bool is_finished = writes_finish(&importer->writes, UINT64_MAX);
+    pool->needs_repetition |= importer->writes.refused_count > refused_count;
+    return is_finished && (!reader->has_more || note_progress(importer));
 }
 
 static bool is_selected(struct export_record *record, void *arg)

@@ -16,6 +16,7 @@ struct import_pool {
     struct journal journal;
     uint64_t resume_offset; /* an interrupted import has written the records before it */
     bool follows_chain;     /* the export before this one was imported last, as far as the journal tells */
+    bool needs_repetition;  /* the cluster has refused keys that it may take after an admin's change */
     bool has_buckets;       /* in an import of a part: the file has a record of an S3 bucket */
 };
 

@@ -23,7 +23,7 @@ struct newest {
 
 struct findings {
     struct newest bound;    /* of first entries and completions */
-    struct newest restore;  /* the same, of imports of everything */
+    struct newest restore;  /* the same, of imports of the whole pool */
     struct newest progress; /* of the other entries of the journal's export */
 };
 

@@ -21,7 +21,7 @@ enum { JOURNAL_WRITER_COUNT_MAX = 32 };
 enum journal_mode {
     JOURNAL_OVERWRITES = 'o',
     JOURNAL_KEEPS_EXISTING = 'k',
-    JOURNAL_RESTORES = 'r',  /* it overwrites everything, and has more to write, so the pool is half restored */
+    JOURNAL_RESTORES = 'r',  /* it overwrites the whole pool, and has more to write, so the pool is half restored */
     JOURNAL_RESTORED = 'd',  /* such an import is done */
     JOURNAL_ABANDONED = 'a', /* an admin has accepted the half-restored pool */
 };
@@ -36,7 +36,7 @@ struct journal {
     uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
     struct journal_entry last;
-    struct journal_entry last_restore; /* as read: the same among the imports of everything, which no other one ends */
+    struct journal_entry last_restore; /* as read: the same among the imports of whole pools, which no other one ends */
     struct tag last_tag;               /* the largest of all entries */
     unsigned writer_count;
     uint64_t

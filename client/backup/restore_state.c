@@ -5,6 +5,7 @@
 #include "core/map_pools.h"
 #include "core/time_units.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 static void drop_map(struct map **map)
@@ -55,10 +56,12 @@ bool restore_state_add_import(struct backup *backup, struct restore_state *state
     if (state->is_open || !read_journal(backup, &journal))
         return !backup->error;
     const struct journal_entry *last = &journal.last_restore;
-    if (last->mode == JOURNAL_RESTORES)
+    if (last->mode == JOURNAL_RESTORES) {
         *state = (struct restore_state){.is_open = true, .is_import = true, .open_id = last->id};
-    else if (state->restored_id == 0 && last->mode == JOURNAL_RESTORED)
+        snprintf(state->pool, sizeof state->pool, "%s", backup_new_pool(backup));
+    } else if (state->restored_id == 0 && last->mode == JOURNAL_RESTORED) {
         state->restored_id = last->id;
+    }
     return true;
 }
 
@@ -81,7 +84,7 @@ static bool abandon_import(struct backup *backup, const struct pool *pool)
                        (struct journal_entry){journal.last.id, journal.last.offset, JOURNAL_ABANDONED});
 }
 
-/* `status` shows the journal of the cluster file's pools, so that one is closed last. */
+/* The journal of the cluster file's pools makes backups refuse all pools, so that one is closed last. */
 bool restore_state_abandon_imports(struct backup *backup)
 {
     const struct map *map = backup_map(backup);

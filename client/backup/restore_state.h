@@ -9,10 +9,11 @@
 #include "core/cluster_settings.h"
 
 struct restore_state {
-    bool is_open;         /* a restore, or an import of everything, is unfinished */
+    bool is_open;         /* a restore, or an import of whole pools, is unfinished */
     bool is_import;       /* it is only an import */
     uint64_t open_id;     /* of the restore's last export, or of the one that the import has reached */
     uint64_t restored_id; /* of the last export of a complete restore, or else of a complete import; 0: none */
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* whose journal shows the import; "": the pools of the cluster file */
 };
 
 /** Without the imports. */

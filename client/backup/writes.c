@@ -27,6 +27,7 @@ void writes_skip(struct writes *writes, enum areg_error error, struct slice key,
 {
     if (!writes->skip_error)
         writes->skip_error = error;
+    writes->refused_count += error == AREG_EACCES || error == AREG_EINVAL;
     backup_problem(writes->backup,
                    problem_of_key(AREG_PROBLEM_SKIPPED, shown_key(key, writes->backup->pool.kind == POOL_OBJECTS)),
                    "%s", why);

@@ -44,6 +44,7 @@ struct writes {
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
     uint64_t missing_count;     /* keys of writes_skip_missing() */
     enum areg_error skip_error; /* why the first register or log was skipped */
+    uint64_t refused_count;     /* those that were skipped for the client's rights, or for the cluster's pools */
     uint64_t warned_pools;      /* one bit for each of the cluster file, or bit 0 for the call's pool */
     struct pace pace;
     uint64_t round_ns; /* when its round began */

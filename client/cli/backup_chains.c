@@ -16,13 +16,15 @@ struct chain_plan chains_plan(const struct chains *chains, uint64_t complete_cou
     if (chains->count == 0 || chains->count - begin >= BACKUP_CHAIN_COUNT_MAX)
         return (struct chain_plan){.step = CHAIN_BEGIN, .broken = SIZE_MAX};
     uint64_t complete_count = 0;
+    bool lacks_sizes = false;
     for (size_t i = begin; i < chains->count; i++) {
         if (state_of(chains, i) == CHAIN_FILE_DAMAGED || files[i].since_id != (i > begin ? files[i - 1].id : 0))
             return (struct chain_plan){.step = CHAIN_BEGIN, .broken = i};
         complete_count += files[i].state == CHAIN_FILE_COMPLETE;
+        lacks_sizes |= files[i].lacks_sizes;
     }
     const bool has_complete_start = files[begin].state == CHAIN_FILE_COMPLETE;
-    const bool is_due = complete_count >= complete_count_max || !has_complete_start;
+    const bool is_due = complete_count >= complete_count_max || !has_complete_start || lacks_sizes;
     return (struct chain_plan){is_due ? CHAIN_RENEW : CHAIN_CONTINUE, SIZE_MAX, has_complete_start};
 }
 

@@ -19,12 +19,13 @@ struct chain_file {
     enum chain_file_state state;
     uint64_t id;
     uint64_t since_id;
+    bool lacks_sizes; /* of its unchanged keys, as in release 0.3.0. The files that follow it lack them, too */
 };
 
 struct chains {
     struct chain_file *files; /* the oldest first */
     size_t count;
-    /** Set the state and the ids of an unchecked file. That takes long, so it is called only if they matter. */
+    /** Set all other fields of an unchecked file. That takes long, so it is called only if they matter. */
     void (*check)(size_t position, void *arg);
     void *arg;
 };

@@ -210,20 +210,40 @@ enum areg_error backup_files_of_folder(struct backup_files *files, const char *f
     return error;
 }
 
+/* The position of the first file of the chain that has the file at `position`. */
+static size_t chain_begin_of(const struct backup_files *files, size_t position)
+{
+    while (position > 0 && !backup_files_is_full(files, position))
+        position--;
+    return position;
+}
+
+/* A complete incremental export has all that the files before it lack. Only its content shows that it is complete. */
+static bool has_complete_file(const struct backup_files *files, size_t begin, size_t end)
+{
+    if (is_complete_full(name_of(files->paths[begin])))
+        return true;
+    for (size_t i = end - 1; i > begin; i--) {
+        struct areg_backup_report report = {.struct_bytes = sizeof report};
+        if (areg_import_check(files->paths[i], NULL, &report) == AREG_OK && !backup_is_partial(&report))
+            return true;
+    }
+    return false;
+}
+
 static void keep_newest_chain(struct backup_files *files)
 {
-    size_t begin = 0;
-    for (size_t i = 1; i < files->count; i++)
-        if (is_complete_full(name_of(files->paths[i])) ||
-            (backup_files_is_full(files, i) && !is_complete_full(name_of(files->paths[begin]))))
-            begin = i;
-    size_t end = begin + 1;
-    while (end < files->count && !backup_files_is_full(files, end))
-        end++;
-    if (end < files->count)
+    size_t end = files->count;
+    while (end > 0 && !has_complete_file(files, chain_begin_of(files, end - 1), end))
+        end = chain_begin_of(files, end - 1);
+    end = end > 0 ? end : files->count;
+    const size_t begin = chain_begin_of(files, end - 1);
+    if (end < files->count) {
         snprintf(files->warning, sizeof files->warning,
                  "%s begins a newer chain, which is left out because it is partial; to use it, name its files",
                  files->paths[end]);
+        snprintf(files->left_out, sizeof files->left_out, "%s", files->paths[files->count - 1]);
+    }
     for (size_t i = 0; i < files->count; i++)
         if (i < begin || i >= end)
             free(files->paths[i]);

@@ -17,14 +17,15 @@ struct backup_files {
     size_t room;
     FILE *folder; /* from backup_files_of_words(), if it was one. No backup begins there while it is open */
     char warning[WHY_TEXT_BYTES]; /* from the same: which newer files it has left out; or "" */
+    char left_out[PATH_MAX];      /* the newest of these; or "" */
 };
 
 /** All exports in the folder. backup_files_fini() must follow in any case. AREG_EIO, AREG_ENOMEM. */
 enum areg_error backup_files_of_folder(struct backup_files *files, const char *folder,
                                        char why[WHY_TEXT_BYTES]) MUST_USE;
 /**
- * The same for a command's words: these files, or the newest chain of one folder. A chain that begins with a partial
- * export counts only if there is no other. AREG_ENOTFOUND: the folder has no export.
+ * The same for a command's words: these files, or the newest chain of one folder. A chain of only partial
+ * exports counts only if there is no other. AREG_ENOTFOUND: the folder has no export.
  */
 enum areg_error backup_files_of_words(struct backup_files *files, const char *const *words, unsigned word_count,
                                       char why[WHY_TEXT_BYTES]) MUST_USE;

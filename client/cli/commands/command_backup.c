@@ -98,11 +98,12 @@ static void check_file(size_t position, void *arg)
     file->state = error ? CHAIN_FILE_DAMAGED : backup_is_partial(report) ? CHAIN_FILE_PARTIAL : CHAIN_FILE_COMPLETE;
     file->id = report->id;
     file->since_id = report->since_id;
+    file->lacks_sizes = report->since_id && !report->cluster_id;
     if (error && !job->is_interrupted)
         call_warn(job->call, "warning: %s", report->detail);
 }
 
-/* Without an index, the peaks are those back to the newest complete file. */
+/* Without an index, the peaks are those back to the newest complete file that shows the sizes of its keys. */
 static void prepare_guard(struct job *job)
 {
     struct guard *guard = &job->guard;
@@ -117,7 +118,7 @@ static void prepare_guard(struct job *job)
         if (is_intact)
             peaks_raise(&guard->peaks, &job->checked.report);
         has_intact |= is_intact;
-        if (state == CHAIN_FILE_COMPLETE || (has_intact && has_peaks))
+        if ((state == CHAIN_FILE_COMPLETE && !job->chains.files[i].lacks_sizes) || (has_intact && has_peaks))
             return;
     }
     peaks_raise(&guard->peaks, &guard->last.report);
@@ -169,10 +170,13 @@ static bool export_draft(struct job *job, const char *earlier, uint64_t flags)
 static void export_step(struct job *job, enum chain_step step)
 {
     if (step == CHAIN_RENEW) {
-        if (!export_draft(job, NULL, 0) || !job->error || job->is_interrupted)
+        const bool is_accepted = export_draft(job, NULL, 0);
+        /* If only a pool by name is half restored, a partial export can leave that out. */
+        if (is_accepted ? !job->error || job->is_interrupted : job->verdict != GUARD_HALF_RESTORED)
             return;
-        call_warn(job->call, "warning: no new chain begins, because the full export has failed: %s",
-                  job->report.detail);
+        if (is_accepted)
+            call_warn(job->call, "warning: no new chain begins, because the full export has failed: %s",
+                      job->report.detail);
     }
     if (step != CHAIN_BEGIN) {
         if (!export_draft(job, job->files.paths[job->files.count - 1], AREG_EXPORT_PARTIAL) ||
@@ -195,7 +199,7 @@ static enum exit_code export_and_judge(struct job *job, struct chain_plan plan)
                                backup_how_to_continue(job->error));
     if (report->missing_shard_count > 0 && report->value_count + report->unchanged_count + report->deleted_count == 0)
         return call_fail_error(job->call, AREG_EUNAVAIL,
-                               "no shard with data has a quorum, so no export was added; see: areg-reconfig status");
+                               "all shards with data are missing, so no export was added; see: areg-reconfig status");
     const enum areg_error error = check_path(job, job->draft);
     if (error)
         return call_fail_error(job->call, error, "%s; no export was added", job->checked.report.detail);

@@ -494,8 +494,8 @@ const struct command command_import = {
         "has no value there. --to needs the value keys of encrypted values. An import never changes pools or\n"
         "the allow-list: \"areg-reconfig restore\" does.\n\n"
         "A part, or --keep-existing, fails if a value is only in an earlier export (exit code 1), or if an object's\n"
-        "bucket is missing (5). A part or a FOLDER exits with 12 if the last file lacks data. While an import of\n"
-        "everything is unfinished, \"areg backup\" refuses the cluster.",
+        "bucket is missing (5). Without --keep-existing, a part or a FOLDER exits with 12 if the last file lacks\n"
+        "data. While an import of whole pools is unfinished, \"areg backup\" leaves them out or refuses the cluster.",
     .examples = "  areg import --check sunday.areg\n"
                 "  areg import sunday.areg monday.areg\n"
                 "  areg import sunday.areg --list --prefix users/\n"

@@ -18,10 +18,13 @@ enum areg_error export_check(struct areg_client *client, const struct areg_expor
 /** Read only the header of an export. `*setup` is counted (client/backup/setup.h), and empty if the file has none. */
 enum areg_error export_read_setup(const char *path, struct slice *setup, struct areg_backup_report *report) MUST_USE;
 
+struct pool;
 struct restore_state;
 
-/** restore_state_add_import() and restore_state_abandon_imports(). */
-enum areg_error import_find_open(struct areg_client *client, uint32_t timeout_ms, struct restore_state *state) MUST_USE;
+/** restore_state_add_import() for a pool by name, or, if `pool` is zeroed, for those of the cluster file. */
+enum areg_error import_find_open(struct areg_client *client, const struct pool *pool, uint32_t timeout_ms,
+                                 struct restore_state *state) MUST_USE;
+/** restore_state_abandon_imports(). */
 enum areg_error import_abandon(struct areg_client *client, struct areg_backup_report *report) MUST_USE;
 
 #endif

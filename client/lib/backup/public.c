@@ -136,11 +136,14 @@ enum areg_error export_read_setup(const char *path, struct slice *setup, struct 
     return handle_backup_end(&own, report);
 }
 
-enum areg_error import_find_open(struct areg_client *client, uint32_t timeout_ms, struct restore_state *state)
+enum areg_error import_find_open(struct areg_client *client, const struct pool *pool, uint32_t timeout_ms,
+                                 struct restore_state *state)
 {
     __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
-    if (handle_backup_begin(&own, timeout_ms, NULL, NULL, NULL))
+    if (handle_backup_begin(&own, timeout_ms, NULL, NULL, NULL)) {
+        own.backup.pool = *pool;
         restore_state_add_import(&own.backup, state);
+    }
     return handle_backup_end(&own, NULL);
 }
 

@@ -117,6 +117,47 @@ static enum exit_code read_setup(struct job *job)
                  : EXIT_CODE_OK;
 }
 
+static enum areg_error add_removals(struct allow_list **list, const struct allow_list *later)
+{
+    struct allow_record *records = calloc(later->record_count + 1, sizeof *records);
+    struct allow_list *removals = NULL;
+    struct allow_list *merged = NULL;
+    unsigned count = 0;
+    if (!records)
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < later->record_count; i++)
+        if (later->records[i].is_removed)
+            records[count++] = later->records[i];
+    enum areg_error error = allow_create(&removals, records, count, (struct allow_closing){0});
+    if (!error)
+        error = allow_merge(&merged, *list, removals);
+    if (!error) {
+        allow_unref(*list);
+        *list = merged;
+    }
+    allow_unref(removals);
+    free(records);
+    return error;
+}
+
+/* A key must stay refused also if only a file that is left out shows its removal. A damaged file shows nothing. */
+static enum exit_code read_later_removals(struct job *job)
+{
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    struct slice encoded;
+    if (!job->files.left_out[0] || !job->setup.list || export_read_setup(job->files.left_out, &encoded, &report))
+        return EXIT_CODE_OK;
+    struct cluster_setup *later = calloc(1, sizeof *later);
+    enum areg_error error = later ? setup_decode(encoded, later) : AREG_ENOMEM;
+    if (!error && later->list)
+        error = add_removals(&job->setup.list, later->list);
+    if (later)
+        setup_fini(later);
+    free(later);
+    slice_unref(&encoded);
+    return admin_fail(job->call->own, error == AREG_EINVAL ? AREG_OK : error);
+}
+
 /* ---------------------------------------------------------------- the plan */
 
 static void print_pool(const struct restored_pool *pool)
@@ -259,6 +300,8 @@ static enum exit_code plan_and_restore(struct job *job, bool is_confirmed)
     enum exit_code code = error ? call_fail_error(call, error, "%s", why) : read_setup(job);
     if (!code && job->files.warning[0])
         call_warn(call, "warning: %s", job->files.warning);
+    if (!code)
+        code = read_later_removals(job);
     if (!code)
         code = restore_plan(&job->restore);
     if (!code)

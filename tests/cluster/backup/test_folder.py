@@ -13,6 +13,7 @@ from typing import Any
 import exports
 import harness
 import proxy
+import test_open_restore
 from harness import must
 from library import areg
 
@@ -254,6 +255,60 @@ class DeletedPool(Case):
             self.assertEqual(cluster.areg("ls", "--pool=cache").stdout, b"a\nb\n")
 
 
+class HalfImportedPool(Case):
+    def setUp(self) -> None:
+        self.start("s1")
+        self.create_pool("--transactional")
+        must(self.cluster.areg("put", "--pool=carts", "--stdin", stdin=b"".join(b"%d\tfull\n" % i for i in range(99))))
+        must(self.cluster.areg("put", "--pool=carts", "timed", "full", "--ttl=720h"))
+        self.night()
+        must(self.cluster.reconfig("pool", "delete", "carts", "--yes"))
+
+    def create_pool(self, kind: str) -> None:
+        must(self.cluster.reconfig("pool", "create", "carts", "--code=repl:1", "--shards=1", kind, "--force"))
+
+    def open_import(self) -> Any:
+        return test_open_restore.status_of(self.cluster, "restore")["restore"].get("pool")
+
+    def assert_left_out(self) -> None:
+        self.assertEqual(self.open_import(), "carts")
+        self.put({b"orders/00": b"sent"})
+        for chain in 1, 9:
+            self.assertIn("half imported", self.night("--consistent", "--keep=1", "--chain", chain, code=PARTIAL))
+        self.assertEqual(self.missing(), ['{pool="carts",what="shards"} 1'])
+        other = self.other_cluster()
+        self.assertEqual(other.reconfig("restore", self.folder, "--yes").returncode, PARTIAL)
+        self.assertEqual(other.areg("get", "orders/00").stdout, b"sent")
+        self.assertEqual(other.areg("get", "--pool=carts", "98").stdout, b"full")
+
+    def assert_repetition_completes(self) -> None:
+        self.assertEqual(self.cluster.areg("import", "--pool=carts", self.folder).returncode, PARTIAL)
+        self.assertEqual((len(self.cluster.areg("ls", "--pool=carts").stdout.split()), self.open_import()), (100, None))
+        self.night()
+
+    def test_an_interrupted_import_of_one_pool_keeps_only_that_pool_out_of_the_backups(self) -> None:
+        self.create_pool("--transactional")
+        content = self.files()[0].read_bytes()
+        self.assertEqual(self.cluster.areg("import", "-", "--pool=carts", stdin=content[:-1000]).returncode, 1)
+        self.assert_left_out()
+        self.assertIn(b"pool carts has an unfinished import", self.cluster.areg("export").stderr)
+        self.assert_repetition_completes()
+
+    def test_so_does_an_import_whose_keys_the_pool_has_refused(self) -> None:
+        self.create_pool("--plain")
+        self.assertIn(b"repeat the import", self.cluster.areg("import", self.folder).stderr)
+        self.assert_left_out()
+        must(self.cluster.reconfig("pool", "set", "carts", "--transactional", "--force"))
+        self.assert_repetition_completes()
+
+    def test_the_import_of_a_chain_that_deletes_the_pool_leaves_nothing_open(self) -> None:
+        self.night("--force")
+        self.night()
+        self.create_pool("--transactional")
+        must(self.cluster.areg("import", self.folder))
+        self.assertIsNone(self.open_import())
+
+
 class BadNights(Case):
     def setUp(self) -> None:
         self.start("s1", "s2", more_pools=['{ name = "far"; prefix = "far/"; code = "repl:1"; on = ["s2"]; '
@@ -316,6 +371,19 @@ class BadNights(Case):
         listed = must(self.cluster.areg("import", "--list", self.folder))
         self.assertIn(b"far/key", listed.stdout)
         self.assertIn(b"-partial.areg begins a newer chain", listed.stderr)
+
+    def test_it_does_once_a_complete_export_has_followed_it(self) -> None:
+        first = self.files()[0].rename(self.cluster.dir / "first")
+        self.hosts["s2"].kill()
+        self.night("--timeout=3s", code=PARTIAL)
+        partial = self.files()[0].rename(self.folder / "000002-20270101T000000Z-partial.areg")
+        first.rename(self.folder / "000001-20270101T000000Z-full.areg")
+        self.hosts["s2"].start()
+        self.put({b"far/key": b"new"})
+        later = self.folder / "000003-20270101T000000Z-incremental.areg"
+        must(self.cluster.areg("export", "--since", partial, "-o", later))
+        must((other := self.other_cluster()).areg("import", self.folder))
+        self.assertEqual(other.areg("get", "far/key").stdout, b"new")
 
     def test_a_disk_that_has_room_for_only_one_copy_gets_the_export(self) -> None:
         self.put({b"large": bytes(900_000)})

@@ -100,7 +100,7 @@ class Unfinished(unittest.TestCase):
     def test_an_import_stays_open_between_its_files_until_it_is_repeated(self) -> None:
         cluster = self.half_restored("import")
         self.assert_open(cluster, "import")
-        for flag in "--keep-existing", "--pool=default":
+        for flag in "--keep-existing", "--key=first":
             must(cluster.areg("import", min(self.folder.glob("*.areg")), flag))
             self.assert_open(cluster, "import")
         must(cluster.areg("import", self.folder))
@@ -200,6 +200,18 @@ class OlderFolders(unittest.TestCase):
         must(old.reconfig("allow", "del", "thief"))
         old.kill("s1")
         self.assertRegex(self.site.reconfig("restore", two_nights(old)).stdout, rb"refuse .* thief")
+
+    def test_a_removal_counts_also_if_only_a_partial_chain_has_it(self) -> None:
+        site = self.site
+        site.application("thief", "--role", "write")
+        folder = two_nights(site)
+        must(site.reconfig("allow", "del", "thief"))
+        must(site.areg("export", "-o", folder / "000003-20270101T000000Z-partial.areg"))
+        site.lose_all_disks()
+        site.start_hosts("s1")
+        plan = site.reconfig("restore", folder)
+        self.assertIn(b"left out", plan.stderr)
+        self.assertRegex(plan.stdout, rb"refuse .* thief")
 
     def give_host(self, name: str, old_key: str) -> None:
         site = self.site

@@ -42,6 +42,17 @@ class Upgrade(WithMap, unittest.TestCase):
                     application.cluster = other
                     application.check(harness.BIN_DIR)
 
+    def test_the_bytes_in_a_backup_folder_of_the_old_release_are_guarded(self):
+        with harness.Cluster(1, "repl:1", "upgrade-guard", sync="none") as cluster:
+            folder = cluster.dir / "nights"
+            for number in range(8):
+                must(cluster.areg("put", number, stdin=bytes(1 if number else 1 << 20)))
+            for _ in range(2):
+                must(cluster.with_programs(self.old).areg("backup", folder))
+            must(cluster.areg("del", 0))
+            refused = cluster.areg("backup", folder)
+            self.assertEqual((refused.returncode, b"has shrunk from 1" in refused.stderr), (9, True), refused)
+
     def test_a_plan_without_a_map_also_says_that_ec_shuts_old_clients_out(self):
         with harness.Cluster(3, "repl:3", "upgrade-plan", sync="none") as cluster:
             self.assertIn(b"before release 0.3.0", must(cluster.reconfig("plan", "recode", "ec:2+1")).stdout)

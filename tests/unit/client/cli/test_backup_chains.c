@@ -31,8 +31,8 @@ static bool make_folder(struct folder *folder, unsigned number)
     for (; number > 0 && count < FILE_COUNT_MAX; number /= VARIANT_COUNT, count++) {
         const unsigned variant = --number % VARIANT_COUNT;
         const uint64_t since_ids[] = {0, count + 1, MISSING_ID};
-        folder->truth[count] =
-            (struct chain_file){variant < 3, CHAIN_FILE_DAMAGED + variant % 3, count + 2, since_ids[variant / 3]};
+        folder->truth[count] = (struct chain_file){variant < 3, CHAIN_FILE_DAMAGED + variant % 3, count + 2,
+                                                   since_ids[variant / 3], false};
         folder->seen[count] = (struct chain_file){.is_full = variant < 3};
     }
     folder->chains = (struct chains){folder->seen, count, check, folder};
@@ -90,7 +90,7 @@ static void partial_exports_never_make_a_chain_too_long_for_an_import(void **sta
     (void)state;
     static struct chain_file files[BACKUP_CHAIN_COUNT_MAX];
     for (size_t i = 0; i < BACKUP_CHAIN_COUNT_MAX; i++)
-        files[i] = (struct chain_file){i == 0, i == 0 ? CHAIN_FILE_COMPLETE : CHAIN_FILE_PARTIAL, i + 1, i};
+        files[i] = (struct chain_file){i == 0, i == 0 ? CHAIN_FILE_COMPLETE : CHAIN_FILE_PARTIAL, i + 1, i, false};
     struct chains chains = {.files = files, .count = BACKUP_CHAIN_COUNT_MAX - 1};
     assert_int_equal(chains_plan(&chains, 7).step, CHAIN_CONTINUE);
     chains.count++;
