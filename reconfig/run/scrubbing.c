@@ -116,6 +116,16 @@ static enum areg_error look_again(struct scrubbing *scrubbing)
     return error ? error : view_ask(inquiry, VIEW_MEMBERS, &scrubbing->after);
 }
 
+static int find_least_spare_count(const struct cluster_view *view)
+{
+    int least = MEMBER_COUNT_MAX;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        const int count = shard_health(shard, view->hosts, view->host_count, NULL, 0).read_spare_count;
+        least = shard->is_selected && count < least ? count : least;
+    }
+    return least < 0 ? -1 : least;
+}
+
 static void judge(struct scrubbing *scrubbing)
 {
     struct cluster_view *view = &scrubbing->after;
@@ -132,6 +142,7 @@ static void judge(struct scrubbing *scrubbing)
     }
     census_take(view, &scrubbing->census);
     scrubbing->health = findings_worst_health(view);
+    scrubbing->read_spare_count = find_least_spare_count(view);
     /* A scrub of all hosts also covers what spans several registers. */
     if (scrubbing->request.reads_fragments && scrubbing->id_count == 0)
         scrubbing->check_timeout_ns = view->shards.unknown_count > 0 ? look_backoff.max_ns : scrubbing->timeout_ns;

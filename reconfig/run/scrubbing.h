@@ -31,6 +31,7 @@ struct scrubbing {
     struct cluster_view after;
     struct census census;
     enum health health;
+    int read_spare_count;      /* of the worst shard, as in struct shard_health */
     bool is_whole;             /* the hosts that have finished lack nothing */
     uint64_t check_timeout_ns; /* for scrubbing_check(); 0: this run has no such check */
 

@@ -157,6 +157,7 @@ static void check_and_print_json(struct scrubbing *scrubbing)
         json_end_array(&json);
     }
     json_string(&json, "health", health_json_name(scrubbing->health));
+    json_int(&json, "read_tolerance", scrubbing->read_spare_count);
     census_print_json(&json, &scrubbing->after, &scrubbing->census);
     json_end_document(&json);
 }
@@ -169,6 +170,8 @@ static void check_and_print(struct scrubbing *scrubbing)
     putchar('\n');
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
     census_print(stdout, view, &scrubbing->census, admin->call->flags.verbose);
+    if (scrubbing->read_spare_count >= 0)
+        printf("the weakest shard tolerates the loss of %d more\n", scrubbing->read_spare_count);
     fflush(stdout);
     scrubbing_check(scrubbing, export_on_handle, print_finding, &(struct printer){.call = admin->call});
     struct next_step next;

@@ -149,7 +149,8 @@ class BesideAFullHost(unittest.TestCase):
         status = self.cluster.reconfig("status").stdout
         self.assertIn(b"tolerates the loss of 0 more", status)
         self.assertRegex(status, rb"warning: s2 had no room for the handoffs of \d+ registers")
-        self.assertRegex(self.cluster.reconfig("scrub").stdout, rb"s2 .* \d+ with a hollow handoff")
+        self.assertRegex(self.cluster.reconfig("scrub").stdout, rb"(?s)s2 .* \d+ with a hollow handoff.*loss of 0 more")
+        self.assertEqual(json.loads(self.cluster.reconfig("repair", "--json").stdout)["read_tolerance"], 0)
         self.assertEqual(self.cluster.reconfig("ok-to-stop", "s3").returncode, REFUSED)
 
         def metric(*words):
