@@ -25,10 +25,9 @@ bool losses_excuse(const struct sim *sim, const char *name, uint32_t key_index)
     static const char *const of_versions[] = {"D2", "X2", NULL};
     static const char *const of_values[] = {"I4",   "I5",      "I7", "I11", "D1", "D3", "turn", "outcome",
                                             "base", "listing", "E2", "X1",  "X3", "F1", NULL};
-    static const char *const of_untracked[] = {"outcome", "D1", NULL};
-    if (key_index == UINT32_MAX)
+    if (key_index == UINT32_MAX) /* A call may fail for any of the keys that it uses. */
         return (sim->losses.lapse == LAPSE_ALL && is_among(name, of_configurations)) ||
-               (fate_of(sim, key_index) == FATE_GIVEN_UP && is_among(name, of_untracked));
+               (fate_of(sim, key_index) == FATE_GIVEN_UP && strcmp(name, "outcome") == 0);
     const enum fate fate = sim->losses.is_rewinding ? FATE_GIVEN_UP : fate_of(sim, key_index);
     return (fate >= FATE_RENUMBERED && is_among(name, of_versions)) ||
            (fate == FATE_GIVEN_UP && is_among(name, of_values));

@@ -220,6 +220,12 @@ struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const
     return state_in(sim->hosts[host_index].txn, request);
 }
 
+/* broken_for() excuses only the keys in `sim->keys`. */
+static bool is_given_up(const struct sim *sim, const struct request *request)
+{
+    return fate_of_untracked(sim, request->key) == FATE_GIVEN_UP;
+}
+
 /* A repair ignores promises and successors, so it may only add a tag that a quorum has accepted. */
 static void watch_mend(struct sim *sim, const struct sim_host *host, const struct request *note,
                        struct promise_state before)
@@ -250,7 +256,7 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
                trace_message_name(request->kind));
     const struct shadow *shadow = is_stored ? shadow_for(sim, host_index, request) : NULL;
     const struct tag promised = tag_max(before.promised, shadow ? shadow->told : TAG_ZERO);
-    if (is_stored && tag_compare(entry_of(request)->tag, promised) < 0)
+    if (is_stored && tag_compare(entry_of(request)->tag, promised) < 0 && !is_given_up(sim, request))
         broken_for(sim, host_key_index(sim, request->key), "D1",
                    "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
                    TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(promised));
@@ -274,7 +280,8 @@ void decisions_promised(struct sim *sim, uint32_t host_index, const struct reque
     const struct promise_state committed = state_in(txn, claim);
     const uint64_t ceiling_z = ceiling_in(txn, claim);
     store_abort(txn);
-    if (committed.is_watched && tag_compare(committed.promised, promised) < 0 && promised.z >= ceiling_z)
+    if (committed.is_watched && tag_compare(committed.promised, promised) < 0 && promised.z >= ceiling_z &&
+        !is_given_up(sim, claim))
         broken_for(sim, host_key_index(sim, claim->key), "D1",
                    "host %s replied with the promise " TAG_FORMAT ", which is not on disk", host->id.text,
                    TAG_ARGUMENTS(promised));
@@ -325,7 +332,7 @@ void decisions_claimed_at_once(struct sim *sim, uint32_t host_index, const struc
         for (const struct host_job_item *item = job->items; item < job->items + job->item_count; item++) {
             const struct request *put = &item->request;
             if (is_accepted(item) && config_id_equal(put->config, claim->config) && slice_equal(put->key, claim->key) &&
-                tag_compare(entry_of(put)->tag, shown) > 0)
+                tag_compare(entry_of(put)->tag, shown) > 0 && !is_given_up(sim, claim))
                 broken_for(sim, host_key_index(sim, claim->key), "D1",
                            "host %s granted a claim without showing tag " TAG_FORMAT ", which it has accepted",
                            host->id.text, TAG_ARGUMENTS(entry_of(put)->tag));

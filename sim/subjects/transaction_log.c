@@ -317,10 +317,11 @@ static void resolve_stat(struct sim *sim, const struct txn_log *log, struct txn_
            name_of(sim, log, stat->key), stat->value_bytes, TAG_ARGUMENTS(stat->op.version));
 }
 
-static void judge(struct sim *sim, const struct atomicity *atomicity)
+static void judge(struct sim *sim, const struct atomicity *atomicity, enum fate fate)
 {
+    const unsigned checkers = (fate == FATE_KEPT ? ATOMICITY_BY_VERSIONS : 0) | ATOMICITY_BY_VALUES;
     struct verdict verdict;
-    CHECK(atomicity_check(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict) == AREG_OK);
+    CHECK(atomicity_check(atomicity, checkers, &verdict) == AREG_OK);
     for (enum checker checker = 0; checker < CHECKER_COUNT; checker++) {
         const struct opinion *opinion = &verdict.opinions[checker];
         if (opinion->violation.kind == VIOLATION_NONE)
@@ -337,19 +338,31 @@ static void judge(struct sim *sim, const struct atomicity *atomicity)
         timeline_print_serial(sim->options.timeline, atomicity, &verdict.serial, NULL);
 }
 
+/* After a rescue has given values new versions, only the history of each key's values is left to check. */
 void txn_log_check(struct sim *sim, struct txn_log *log)
 {
+    const enum fate fate = fate_of(sim, log->key_first);
+    if (fate == FATE_GIVEN_UP)
+        return;
     struct atomicity *atomicity = atomicity_create();
     CHECK(atomicity != NULL);
     add_versions(sim, log);
     for (struct txn_record *record = log->records + log->record_first; record < log->records + log->record_count;
          record++) {
         const struct sim_key *key = &sim->keys[log->key_first + record->key];
-        if (record->is_stat && record->op.has_value)
+        const bool needs_tag = record->is_stat && record->op.has_value;
+        if (needs_tag && fate == FATE_RENUMBERED)
+            continue;
+        if (needs_tag)
             resolve_stat(sim, log, record);
-        CHECK(atomicity_add(atomicity, &record->op, slice_borrow(key->text, key->text_bytes)) == AREG_OK);
+        struct history_op op = record->op;
+        if (fate == FATE_RENUMBERED) {
+            op.has_version = false;
+            op.txn = 0;
+        }
+        CHECK(atomicity_add(atomicity, &op, slice_borrow(key->text, key->text_bytes)) == AREG_OK);
     }
-    judge(sim, atomicity);
+    judge(sim, atomicity, fate);
     atomicity_destroy(atomicity);
 }
 

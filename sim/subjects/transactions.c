@@ -585,7 +585,7 @@ void transactions_await(struct sim *sim)
 
 void transactions_check_history(struct sim *sim)
 {
-    if (sim->txns && fate_of(sim, sim->txns->log.key_first) == FATE_KEPT)
+    if (sim->txns)
         txn_log_check(sim, &sim->txns->log);
 }
 
