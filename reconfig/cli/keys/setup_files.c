@@ -1,6 +1,7 @@
 #include "reconfig/cli/keys/setup_files.h"
 
 #include "client/cli/s3_login.h"
+#include "core/address.h"
 #include "core/check.h"
 #include "core/cli/allow_file.h"
 #include "core/cli/cluster_file.h"
@@ -313,13 +314,31 @@ static void add_prepared(struct setup *setup, const config_t *conf)
         snprintf(setup->hosts[index].metrics, sizeof setup->hosts[index].metrics, "%s", metrics);
 }
 
+/* Whether the settings join one of the cluster's first `host_count` hosts. */
+static bool joins_cluster(const config_t *conf, const struct cluster *cluster, unsigned host_count)
+{
+    const config_setting_t *join = config_lookup(conf, "join");
+    for (int i = 0; join && i < config_setting_length(join); i++) {
+        const char *text = config_setting_get_string_elem(join, i);
+        struct seed seed;
+        if (!text || !seed_parse(text, strlen(text), &seed))
+            continue;
+        for (const struct cluster_host *host = cluster->hosts; host < cluster->hosts + host_count; host++)
+            if (strcmp(host->address, seed.address) == 0)
+                return true;
+    }
+    return false;
+}
+
+/* Behind NAT, a host listens on all addresses, and its settings do not show the one that others must use. */
 static void add_recent(struct prepared_hosts *recent, const config_t *conf)
 {
     struct member host = {0};
     const char *id;
     const char *address;
-    if (recent->count == HOST_COUNT_MAX || !config_lookup(conf, "join") || !config_lookup_string(conf, "id", &id) ||
-        !host_id_parse(id, &host.id) || !config_lookup_string(conf, "listen", &address) || !address_is_valid(address))
+    if (recent->count == HOST_COUNT_MAX || !config_lookup_string(conf, "id", &id) || !host_id_parse(id, &host.id) ||
+        !config_lookup_string(conf, "listen", &address) || !address_is_valid(address) ||
+        address_scope(address) == ADDRESS_UNSPECIFIED)
         return;
     snprintf(host.address, sizeof host.address, "%s", address);
     recent->at[recent->count++] = host;
@@ -338,6 +357,7 @@ void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_
 {
     struct dirent **entries = NULL;
     const int count = scandir(parent, &entries, NULL, versionsort);
+    const unsigned listed_count = setup->cluster.host_count;
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         char path[PATH_MAX];
@@ -346,7 +366,7 @@ void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_
         snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, name);
         if (name[0] != '.' && conf_open(&conf, path, why) == AREG_OK) {
             add_prepared(setup, &conf);
-            if (folder_made_ns(setup, parent, name) > since_ns)
+            if (folder_made_ns(setup, parent, name) > since_ns && joins_cluster(&conf, &setup->cluster, listed_count))
                 add_recent(recent, &conf);
             config_destroy(&conf);
         }

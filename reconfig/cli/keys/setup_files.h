@@ -30,7 +30,7 @@ enum areg_error setup_write(const struct setup *setup, const char *dir, char pat
                             struct allow_record *later_key, char why[WHY_TEXT_BYTES]) MUST_USE;
 /**
  * Before setup_make_later(): add the hosts for which init-host has made a folder in `parent`, unless they are listed.
- * `recent` gets those whose folders it has made after `since_ns`, in the order of their names.
+ * `recent` gets those whose folders it has made for this cluster after `since_ns`, in the order of their names.
  */
 void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_ns, struct prepared_hosts *recent);
 

@@ -189,6 +189,17 @@ class InitHost(unittest.TestCase):
             self.assertIn(f"replace {lost[0]} {first}@", text)
             self.await_members("s2", "s4", "s5", first, second)
 
+    def test_a_folder_is_no_heir_if_it_joins_another_cluster_or_hides_its_address(self):
+        self.begin(5)
+        self.lose("s4", "s5")
+        self.init_host("s6")
+        settings = self.setup / "s6/aregd.conf"
+        text = settings.read_text()
+        self.assertIn(" s6@", self.init_host("s7"))
+        for edited in text.replace('listen = "tcp://127.0.0.1', 'listen = "tcp://0.0.0.0'), text.replace(".1:", ".2:"):
+            settings.write_text(edited)
+            self.assertNotIn(" s6@", self.init_host("s7"))
+
     @harness.slow
     def test_only_the_second_new_host_has_the_address_of_a_lost_one(self):
         self.begin(5)
