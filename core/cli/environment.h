@@ -20,7 +20,7 @@ bool environment_next_warning(size_t *position, char warning[WHY_TEXT_BYTES]);
 
 /**
  * Whether "NAME=VALUE" may pass to the processes of another cluster. A limit or a log level may. Keys, files and
- * addresses belong to one process, and unknown variables would only repeat their warnings.
+ * listening addresses belong to one process, and unknown variables would only repeat their warnings.
  */
 bool environment_is_shareable(const char *entry);
 

@@ -116,8 +116,9 @@ class Variables(unittest.TestCase):
         must(self.call("areg-s3", "user", "add", "ann", AREG_S3_USERS=path))
         must(self.call("areg-s3", "user", "del", "admin", AREG_S3_USERS=path))
         self.assertEqual(re.findall(r'(?m)^user = "(\w+)"', path.read_text()), ["ann"])
-        words = "bash", SCRIPTS / "areg-entrypoint", "areg-s3", "user", "del", "ann"
-        self.assertEqual(self.call(*words, AREG_S3_USERS_TEXT=path.read_text()).returncode, 2)
+        for line, code in ("user del ann", 2), ("--json user del ann", 2), ("user -q add bob", 2), ("user list", 0):
+            words = "bash", SCRIPTS / "areg-entrypoint", harness.program("areg-s3"), *line.split()
+            self.assertEqual(self.call(*words, AREG_S3_USERS_TEXT=path.read_text()).returncode, code, line)
 
     def test_the_lab_starts_in_the_container_of_a_host_or_a_gateway(self):
         taken = self.address.removeprefix("tcp://")
