@@ -114,17 +114,26 @@ static bool means_to_close(const struct request *request, struct slice policy)
     return !has_grants_of_mc(request, policy) || (opens_all_keys(request, former) && !opens_all_keys(request, policy));
 }
 
+/* If mc has opened only prefixes, "set none" sends the same bytes as a script that opens one of them again. */
+static bool may_mean_to_close(const struct request *request, struct slice policy)
+{
+    return has_layout_of_mc(policy) && slice_equal(policy, bucket_setting(&request->bucket, SETTING_POLICY)) &&
+           !opens_all_keys(request, policy);
+}
+
 /* ---------------------------------------------------------------- changes */
 
 /* The change is made in any case, so that rights can always be taken back. */
 static enum s3_error change(struct request *request, struct slice document)
 {
     const enum setting setting = request->operation->setting;
-    const bool must_close = setting == SETTING_POLICY && is_from_mc(request) && means_to_close(request, document);
+    const bool is_by_mc = setting == SETTING_POLICY && is_from_mc(request);
+    const bool must_close = is_by_mc && means_to_close(request, document);
+    const bool may_close = must_close || (is_by_mc && may_mean_to_close(request, document));
     const enum s3_error error = bucket_change(request, setting, document, NULL);
-    if (error || !must_close)
+    if (error || !may_close)
         return error;
-    if (allows_strangers(request, document))
+    if (must_close && allows_strangers(request, document))
         return request_fail(
             request, S3_STAYS_PUBLIC,
             "by prefixes or statements that mc has kept; edit them with mc anonymous get-json and set-json");

@@ -161,6 +161,10 @@ class Acls(RightsTest):
                 policy = json.dumps({"Statement": kept}, separators=",:").encode()
                 self.s3.put(self.bucket, policy, POLICY, MC).expect(status)
                 self.assertEqual(self.s3.get(self.bucket, query=POLICY).body, policy)
+        policy = json.dumps({"Statement": [locate, list_some, get]}, separators=",:").encode()
+        self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
+        self.s3.put(self.bucket, policy, POLICY, MC).expect(204)
+        self.assertIn("its ACL", self.s3.put(self.bucket, policy, POLICY, MC).expect(409).text("Message"))
 
     def test_other_clients_can_delete_the_policy_of_a_bucket_that_stays_public(self):
         self.s3.put(self.bucket, query=ACL, headers=PUBLIC).expect()
