@@ -4,10 +4,11 @@
 #
 # Each of these flags adds packages:
 #   --checks    the tools that check the sources, the manual pages and the completions
-#   --tests     the programs that tests use beside areg: the languages of docs/use/languages.md, valgrind, spin,
-#               tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws reports, S3 clients, and a browser
+#   --tests     the programs that tests use beside areg: valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus,
+#               matplotlib, which draws reports, S3 clients, and a browser
 #   --packages  the tools that build and check Debian packages
-#   --full      those of the long tests, which make and boot a bare Debian, and build the container image
+#   --full      those of the long tests, which make and boot a bare Debian, build the container image, and use the
+#               languages of docs/use/languages.md
 #   --arm64     the cross compiler for arm64, and qemu
 #
 #   --list      only print the packages of the libraries that areg needs on every processor
@@ -24,15 +25,19 @@ packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 
 add_test_packages() {
-    packages+=(chromium fonts-dejavu-core git libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
+    packages+=(chromium fonts-dejavu-core git python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
     packages+=(awscli curl openssl python3-boto3 rclone restic s3cmd)
+    command -v promtool >/dev/null || packages+=(prometheus)
+}
+
+add_full_packages() {
+    packages+=(buildah debootstrap libjna-java systemd-container)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
     command -v rustc >/dev/null || packages+=(rustc)
     command -v npm >/dev/null || packages+=(nodejs npm)
-    command -v promtool >/dev/null || packages+=(prometheus)
 }
 
 for flag; do
@@ -40,7 +45,7 @@ for flag; do
     --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) ;;
     --tests) add_test_packages ;;
     --packages) packages+=(debhelper dh-python lintian) ;;
-    --full) packages+=(buildah debootstrap systemd-container) ;;
+    --full) add_full_packages ;;
     # The package without a version in its name would remove gcc-multilib.
     --arm64) packages+=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user) ;;
     *) echo "usage: scripts/setup.sh [--checks] [--tests] [--packages] [--full] [--arm64] | --list" >&2 && exit 2 ;;
@@ -63,7 +68,7 @@ for package in "${packages[@]}"; do
 done
 # The Node.js example calls C through koffi.
 lacks_koffi=
-if [[ " $* " == *" --tests "* && ! -d build/npm/node_modules/koffi ]]; then
+if [[ " $* " == *" --full "* && ! -d build/npm/node_modules/koffi ]]; then
     lacks_koffi=1
     echo "setup: installing koffi from npm into build/npm, about 5 MB"
 fi

@@ -12,7 +12,7 @@ if(NOT BUILD_TESTING)
     return()
 endif()
 
-# All that runs under the thread sanitizer.
+# The unit tests that run under the thread sanitizer.
 add_custom_target(threads_tests)
 
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)

@@ -608,15 +608,16 @@ class Blocking(unittest.TestCase):
                 for auto_renew in (False, True) if name in ("acquire", "take") and owner != "Lease" else (has_lease,):
                     yield owner, member, case, auto_renew
 
-    def try_each(self, make: Callable[[int], Trap]) -> None:
+    def try_each(self, make: Callable[[int], Trap], step: int = 1) -> None:
         count = 0
+        choices = harness.seeded_random()
         for use in self.uses():
             with self.subTest(use[:2]):
-                for number in itertools.count():
+                for number in itertools.count(choices.randrange(step), step):
                     self.attempt(*use, trap := make(number))
                     if not trap.place:
                         break
-                count += number
+                    count += 1
         print(f"{count} exceptions", end=" ", file=sys.stderr)
         self.assertGreater(count, 0)
 
@@ -625,7 +626,7 @@ class Blocking(unittest.TestCase):
         self.assertEqual({f"{owner}.{ASYNC_NAMES.get(name, name)}" for owner, name in calls}, set(CASES))
 
     def test_an_exception_at_any_line_does_no_harm(self) -> None:
-        self.try_each(lambda number: Trap(number, ("line",)))
+        self.try_each(lambda number: Trap(number, ("line",)), step=1 if IS_SLOW else 5)
 
     @slow
     def test_an_exception_at_any_call_or_return_does_no_harm(self) -> None:

@@ -10,7 +10,7 @@ import harness
 from harness import IS_SLOW, SOURCE_DIR
 
 LIBRARY_DIR = harness.BIN_DIR.parent / "lib"
-NODE_MODULES = SOURCE_DIR / "build" / "npm" / "node_modules"  # scripts/setup.sh --tests
+NODE_MODULES = SOURCE_DIR / "build" / "npm" / "node_modules"  # scripts/setup.sh --full
 
 
 def sections(page):
@@ -68,7 +68,7 @@ class Languages(unittest.TestCase):
         written = [f"key {i}".encode() for i in range(100)]
         listed = harness.must(self.cluster.areg("ls", "key ")).stdout.splitlines()
         self.assertEqual(sorted(listed), sorted(written))
-        if heading in ("Node.js", "Go") or IS_SLOW:
+        if IS_SLOW:
             self.assertEqual(self.run_example(heading, file, value=""), (0, "\n"))
             exit_code, said = self.run_example(heading, file, key="")
             self.assertTrue(exit_code != 0 and "bad argument" in said, said)
@@ -76,19 +76,24 @@ class Languages(unittest.TestCase):
     def test_cpp(self):
         self.check("C++", "example.cc")
 
+    @harness.slow
     def test_node(self):
         self.check("Node.js", "example.js")
 
+    @harness.slow
     def test_java(self):
         self.check("Java", "Example.java")
 
+    @harness.slow
     def test_go(self):
         self.check("Go", "example.go")
 
+    @harness.slow
     def test_rust(self):
         self.check("Rust", "example.rs")
 
 
+@harness.slow
 class SealedNode(Languages):
     """Node.js exports an OpenSSL of its own, with the same names as the one that the library loads."""
 
