@@ -62,15 +62,20 @@ static bool read_list(struct backup *backup, struct allow_list **list, bool *is_
         return backup_fail_memory(backup);
     unsigned answer_count = 0;
     bool is_fresh = false;
+    bool is_silent = true;
     *is_admin = true;
     for (const struct direct_request *asked = direct.requests; asked < direct.requests + direct.request_count;
          asked++) {
         *is_admin &= !role_is_limited(direct.hosts[asked->host].proof.role);
+        is_silent &= asked->error == AREG_EUNAVAIL;
         if (asked->error || asked->reply.status != REPLY_OK || !merge_reply(backup, &asked->reply, list))
             continue;
         answer_count++;
         is_fresh |= asked->reply.allow.is_fresh;
     }
+    /* A set-up without a list would stand for a cluster without keys. */
+    if (*is_admin && is_silent && backup_tick(backup))
+        return backup_fail(backup, AREG_EUNAVAIL, "no host has shown its allow-list");
     if (*is_admin && !is_fresh && 2 * answer_count <= direct.host_count && backup_tick(backup))
         backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT},
                        "only %u of %u hosts have shown their allow-list, so the export may lack its latest changes",

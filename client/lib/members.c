@@ -175,12 +175,7 @@ static bool may_go_on(const struct search *search)
 static void add_request(struct search *search, const char *address, const struct request *request)
 {
     struct direct *direct = &search->direct;
-    unsigned host = 0;
-    while (host < direct->host_count && strcmp(direct->hosts[host].address, address) != 0)
-        host++;
-    if (host == direct->host_count)
-        direct_add_host(direct, address, DIRECT_OPTIONAL);
-    direct_add(direct, host, request, NULL);
+    direct_add(direct, direct_host_at(direct, address, DIRECT_OPTIONAL), request, NULL);
 }
 
 /* A host that is no member of the current configuration replies with the latest finalized one that it has. */

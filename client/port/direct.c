@@ -3,6 +3,7 @@
 #include "core/minmax.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,7 +30,9 @@ void direct_add_host(struct direct *direct, const char *address, enum direct_wai
         return;
     }
     direct->hosts = hosts;
-    hosts[direct->host_count++] = (struct direct_host){.address = address, .wait = wait, .line = LINE_NONE};
+    struct direct_host *host = &hosts[direct->host_count++];
+    *host = (struct direct_host){.wait = wait, .line = LINE_NONE};
+    snprintf(host->address, sizeof host->address, "%s", address);
 }
 
 unsigned direct_host_at(struct direct *direct, const char *address, enum direct_wait wait)

@@ -25,7 +25,7 @@ enum direct_wait {
 };
 
 struct direct_host {
-    const char *address; /* borrowed */
+    char address[ADDRESS_BYTES_MAX + 1];
     enum direct_wait wait;
     enum denial denial; /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof; /* of the last connection */
@@ -88,7 +88,7 @@ struct direct {
     uint64_t first_ns;    /* when the first host finished; 0: none has */
 };
 
-/** Add a host; they are numbered from 0. This function and the next one leave their errors to direct_run(). */
+/** Add a host, and copy its address. Hosts are numbered from 0. Errors of these three are left to direct_run(). */
 void direct_add_host(struct direct *direct, const char *address, enum direct_wait wait);
 /** The number of the host at this address, which is added if necessary. */
 unsigned direct_host_at(struct direct *direct, const char *address, enum direct_wait wait);

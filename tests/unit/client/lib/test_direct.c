@@ -91,6 +91,19 @@ static void a_request_is_repeated_until_its_reply_is_accepted(void **state)
     direct_fini(&direct);
 }
 
+static void a_host_is_asked_also_if_the_text_of_its_address_is_gone(void **state)
+{
+    struct setting *setting = *state;
+    struct direct direct = {.port = &setting->client->port};
+    char address[ADDRESS_BYTES_MAX + 1];
+    snprintf(address, sizeof address, "%s", local_hosts_address(setting->hosts, 0));
+    direct_add(&direct, direct_host_at(&direct, address, DIRECT_USUAL), &STATUS, NULL);
+    address[0] = 0;
+    run_to_its_end(&direct);
+    assert_int_equal(direct.requests[0].error, AREG_OK);
+    direct_fini(&direct);
+}
+
 /* The second host's reply makes it seem that the silent first host has answered with the status in `arg`. */
 static enum direct_verdict answer_for_first(struct direct *direct, struct direct_request *asked)
 {
@@ -182,6 +195,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         IN_SETTING(requests_of_any_kind_get_their_own_replies_in_each_run),
         IN_SETTING(a_request_is_repeated_until_its_reply_is_accepted),
+        IN_SETTING(a_host_is_asked_also_if_the_text_of_its_address_is_gone),
         IN_SETTING(an_unsupported_request_ends_at_once_whatever_the_caller_would_retry),
         IN_SETTING(a_request_is_repeated_after_silence_and_timed_from_its_first_sending),
         IN_SETTING(a_host_is_awaited_only_if_something_listens_at_its_address),
