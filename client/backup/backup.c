@@ -424,7 +424,7 @@ static bool answer_at_once(struct backup *backup, struct access *access, const s
     if (!backup_misses_key(backup, op->key))
         return backup->snapshot && snapshot_answer(backup->snapshot, op->kind, op->key, access);
     *access = (struct access){.port = access->port, .error = AREG_ECORRUPT};
-    snprintf(access->detail, sizeof access->detail, "it needs shard %u, which has no quorum",
+    snprintf(access->detail, sizeof access->detail, "it needs shard %u, which the export lacks",
              (uint32_t)backup_shard_of_key(backup, op->key));
     return true;
 }

@@ -464,6 +464,14 @@ static bool is_of_other_cluster(const struct exporter *exporter, const struct re
     return reader->header.origin.id && reader->header.origin.id != exporter->origin.id;
 }
 
+static void forgive(struct backup *backup, enum areg_error error)
+{
+    if (backup->error == error) {
+        backup->error = AREG_OK;
+        backup->report.detail[0] = 0;
+    }
+}
+
 static void note_half_restored(struct backup *backup, const struct restore_state *state)
 {
     backup->report.flags |= AREG_EXPORT_HALF_RESTORED;
@@ -479,11 +487,13 @@ static bool note_imports_of_pools(struct exporter *exporter)
     for (unsigned i = 1; i < exporter->pool_count && !backup->error; i++) {
         struct restore_state state = {0};
         backup->pool = exporter->pools[i];
-        if (export_is_deleted(&backup->pool) || !restore_state_add_import(backup, &state) || !state.is_open)
+        if (export_is_deleted(&backup->pool))
             continue;
-        if (backup->is_partial)
+        if (!restore_state_add_import(backup, &state))
+            forgive(backup, AREG_EINVAL); /* The pool has been deleted, perhaps after its export. */
+        else if (state.is_open && backup->is_partial)
             backup_leave_out_pool(backup, "is half imported");
-        else
+        else if (state.is_open)
             note_half_restored(backup, &state);
     }
     backup->pool = exporter->pools[0];
@@ -512,10 +522,8 @@ static bool note_late_restore(struct exporter *exporter)
     struct backup *backup = exporter->backup;
     backup->pool = exporter->pools[0];
     backup->is_partial = false;
-    if (drop_snapshot(exporter) && !note_restore(exporter) && backup->error == AREG_EUNAVAIL) {
-        backup->error = AREG_OK;
-        backup->report.detail[0] = 0;
-    }
+    if (drop_snapshot(exporter) && !note_restore(exporter))
+        forgive(backup, AREG_EUNAVAIL);
     return !backup->error;
 }
 

@@ -25,7 +25,7 @@ bool import_fits_pool(struct importer *importer, bool are_objects, const struct 
 static void choose(struct importer *importer, const struct export_pool *source, const struct pool *target)
 {
     importer->pools[importer->pool_count++] = (struct import_pool){.source = *source, .target = *target};
-    if (source->shard_count > 0)
+    if (source->shard_count > 0 || source == &genesis_pools)
         import_fits_pool(importer, source->kind == POOL_OBJECTS, target);
 }
 

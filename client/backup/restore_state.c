@@ -50,13 +50,25 @@ static bool read_journal(struct backup *backup, struct journal *journal)
     return journal_read(backup, journal, 0, backup_key_prefix(&backup->pool, (struct slice){0}, &room));
 }
 
+/* The entries of a journal are spread over the shards. Without one of these, a complete import may seem open. */
+static bool has_all_shards(const struct backup *backup)
+{
+    if (backup->missing.count == 0)
+        return true;
+    const struct shard_range shards = backup_shards(backup);
+    for (uint32_t i = 0; i < shards.count; i++)
+        if (shard_table_find(&backup->missing, shards.first + i))
+            return false;
+    return true;
+}
+
 bool restore_state_add_import(struct backup *backup, struct restore_state *state)
 {
     struct journal journal;
     if (state->is_open || !read_journal(backup, &journal))
         return !backup->error;
     const struct journal_entry *last = &journal.last_restore;
-    if (last->mode == JOURNAL_RESTORES) {
+    if (last->mode == JOURNAL_RESTORES && has_all_shards(backup)) {
         *state = (struct restore_state){.is_open = true, .is_import = true, .open_id = last->id};
         snprintf(state->pool, sizeof state->pool, "%s", backup_new_pool(backup));
     } else if (state->restored_id == 0 && last->mode == JOURNAL_RESTORED) {

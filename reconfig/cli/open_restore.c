@@ -50,10 +50,11 @@ bool open_restore_find(const struct admin *admin, const struct cluster_view *vie
     cluster_settings_fini(&settings);
     if (state->is_open || admin->pool_name || !add_import(admin, view, &(struct pool){0}, state))
         return state->is_open;
+    bool is_known = !error;
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count && !state->is_open; pool++)
         if (map_pool_is_chosen(pool, NULL) && !shard_is_genesis(pool->pool.shard_first))
-            add_import(admin, view, &pool->pool, state);
-    return !error || state->is_open;
+            is_known &= add_import(admin, view, &pool->pool, state);
+    return is_known || state->is_open;
 }
 
 void open_restore_print(FILE *to, const struct restore_state *state)

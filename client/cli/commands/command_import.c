@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { NAMED_COUNT_MAX = 20 }; /* unreadable keys, unless the output is JSON */
+
 struct import {
     struct backup_display display; /* first: it is the `arg` of the callbacks */
     struct call *call;
@@ -23,7 +25,8 @@ struct import {
     bool is_list;
     bool is_json;
     bool is_of_chain;
-    bool has_shown_advice;  /* about a pool */
+    bool has_shown_advice; /* about a pool */
+    uint64_t unreadable_count;
     size_t first_position;  /* the files of the chain before it are older than `listed_pool` */
     uint64_t found;         /* see note_value(); with --list: 1 if anything was printed */
     uint64_t found_in_pool; /* the same for `listed_pool`, */
@@ -191,11 +194,11 @@ static bool read_header(const char *path, struct areg_backup_report *report)
     return is_regular(path) && areg_import_check(path, &options, report) != AREG_ENOMEM && report->id;
 }
 
-/* NULL: there is none. */
-static const char *last_file_with_pool(const struct backup_files *files, const char *pool)
+/* Among the first `count` files. NULL: there is none. */
+static const char *last_file_with_pool(const struct backup_files *files, size_t count, const char *pool)
 {
     struct areg_backup_report report;
-    for (size_t i = files->count; i-- > 0;)
+    for (size_t i = count; i-- > 0;)
         if (read_header(files->paths[i], &report) && has_named_pool(&report, pool) && has_live_pool(&report, pool))
             return files->paths[i];
     return NULL;
@@ -215,7 +218,8 @@ static enum exit_code check_pool(const struct import *import, const struct backu
     __attribute__((cleanup(backup_files_fini))) struct backup_files all = {0};
     char why[WHY_TEXT_BYTES];
     const bool has_all = files->folder && backup_files_of_folder(&all, import->call->words[0], why) == AREG_OK;
-    const char *last = has_all || is_chain ? last_file_with_pool(has_all ? &all : files, pool) : NULL;
+    const struct backup_files *known = has_all ? &all : files;
+    const char *last = has_all || is_chain ? last_file_with_pool(known, known->count, pool) : NULL;
     if (!has_deletion && (!last || report.damage_count > 0))
         return EXIT_CODE_OK;
     return call_fail(import->call, EXIT_CODE_NOT_FOUND,
@@ -223,6 +227,37 @@ static enum exit_code check_pool(const struct import *import, const struct backu
                      "that has the pool: %s",
                      path, has_deletion ? "has only the deletion of" : "lacks", pool,
                      last ? last : "the one before this file");
+}
+
+/* False also if the file cannot be checked. */
+static bool has_empty_pool(const char *path, const char *name)
+{
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    if (areg_import_check(path, NULL, &report) != AREG_OK)
+        return false;
+    for (const struct areg_export_pool *pool = report.pools; pool < report.pools + report.pool_count; pool++)
+        if (strcmp(pool->name, name) == 0)
+            return pool->key_count + pool->lost_count + pool->ttl_counts[0] == 0;
+    return false;
+}
+
+/* An admin creates a deleted pool again in order to fill it. A backup may have run in between. */
+static enum exit_code check_recreated_pool(const struct import *import, const struct backup_files *files)
+{
+    const char *pool = import->listed_pool;
+    struct areg_backup_report report;
+    size_t deletion = files->count - 1;
+    while (deletion > 0 && !(read_header(files->paths[deletion], &report) && has_named_pool(&report, pool) &&
+                             !has_live_pool(&report, pool)))
+        deletion--;
+    const char *last = last_file_with_pool(files, deletion, pool);
+    if (!last || !has_empty_pool(files->paths[files->count - 1], pool))
+        return EXIT_CODE_OK;
+    return call_fail(
+        import->call, EXIT_CODE_NOT_FOUND,
+        "%s has the deletion of the pool %s, and the last file has no key of it; nothing was written. Name "
+        "the files from the full export up to the last one that has the pool: %s",
+        files->paths[deletion], pool, last);
 }
 
 /* Bit i stands for key i; without keys, bit 0 for any. */
@@ -396,6 +431,8 @@ static enum exit_code find_and_import(struct import *import)
         code = check_order(import, &files, &is_chain);
     if (!code && writes && import->listed_pool)
         code = check_pool(import, &files, is_chain);
+    if (!code && writes && import->listed_pool && is_chain && !(import->options.flags & AREG_IMPORT_KEEP_EXISTING))
+        code = check_recreated_pool(import, &files);
     if (!code && writes && is_part(&import->options) && is_regular(files.paths[files.count - 1]))
         code = check_part(import, files.paths[files.count - 1]);
     if (!code && (!writes || call_open(call, &import->client, &code)))
@@ -410,6 +447,9 @@ static void show_problem(const struct areg_problem *problem, void *arg)
     struct import *import = arg;
     if (problem->kind == AREG_PROBLEM_UNREADABLE && import->is_check && !import->is_json)
         return; /* print_check() sums them up. */
+    /* A missing shard may have millions of keys. The summary counts them all. */
+    if (problem->kind == AREG_PROBLEM_UNREADABLE && !import->is_json && ++import->unreadable_count > NAMED_COUNT_MAX)
+        return;
     if (problem->kind == AREG_PROBLEM_POOL) {
         if (import->listed_pool ? import->has_shown_advice : (import->options.flags & AREG_IMPORT_SKIP_POOLS) != 0)
             return;

@@ -282,7 +282,8 @@ class HalfImportedPool(Case):
         self.assertEqual(other.areg("get", "--pool=carts", "98").stdout, b"full")
 
     def assert_repetition_completes(self) -> None:
-        self.assertEqual(self.cluster.areg("import", "--pool=carts", self.folder).returncode, PARTIAL)
+        result = self.cluster.areg("import", "--pool=carts", self.folder)
+        self.assertEqual((result.returncode, result.stderr.count(b"could not read it")), (PARTIAL, 20), result)
         self.assertEqual((len(self.cluster.areg("ls", "--pool=carts").stdout.split()), self.open_import()), (100, None))
         self.night()
 
@@ -301,12 +302,44 @@ class HalfImportedPool(Case):
         must(self.cluster.reconfig("pool", "set", "carts", "--transactional", "--force"))
         self.assert_repetition_completes()
 
+    def test_a_chain_that_deletes_the_pool_and_ends_with_its_empty_successor_does_not_empty_it(self) -> None:
+        self.night("--force")
+        self.create_pool("--transactional")
+        self.night()
+        must(self.cluster.areg("import", "--pool=carts", self.files()[0]))
+        result = self.cluster.areg("import", "--pool=carts", self.folder)
+        self.assertEqual(result.returncode, NOT_FOUND, result)
+        self.assertIn(f"has the pool: {self.files()[0]}", result.stderr.decode())
+        self.night()
+        must(self.cluster.areg("import", "--pool=carts", self.folder))
+        self.assertEqual(len(self.cluster.areg("ls", "--pool=carts").stdout.split()), 100)
+
+    def test_an_import_into_a_pool_of_the_wrong_kind_leaves_nothing_open(self) -> None:
+        self.create_pool("--objects")
+        must(self.cluster.areg("export", "--pool=default", "-o", file := self.cluster.dir / "registers"))
+        self.assertEqual((self.cluster.areg("import", "--pool=carts", file).returncode, self.open_import()), (2, None))
+
     def test_the_import_of_a_chain_that_deletes_the_pool_leaves_nothing_open(self) -> None:
         self.night("--force")
         self.night()
         self.create_pool("--transactional")
         must(self.cluster.areg("import", self.folder))
         self.assertIsNone(self.open_import())
+
+
+class CompleteImport(unittest.TestCase):
+    def test_it_does_not_seem_open_whichever_shard_is_missing(self) -> None:
+        cluster = self.enterContext(harness.Cluster(2, "repl:1", "imported", sync="none", shards=2, spare=False))
+        must(cluster.areg("put", "--stdin", stdin=b"".join(b"%d\tvalue\n" % i for i in range(40))))
+        # The two entries of an import are in different shards for half of all exports.
+        for number in range(4 if harness.IS_SLOW else 1):
+            must(cluster.areg("export", "-o", file := cluster.dir / str(number)))
+            must(cluster.areg("import", file))
+            for host in "s1", "s2":
+                cluster.kill(host)
+                result = cluster.areg("export", "--partial", "--timeout=2s")
+                self.assertEqual((result.returncode, b"unfinished" in result.stderr), (PARTIAL, False), result.stderr)
+                cluster.start_hosts(host)
 
 
 class BadNights(Case):
