@@ -4,14 +4,16 @@
 #include "core/cluster_settings.h"
 #include "core/watch_page.h"
 #include "net/wire/body.h"
+#include "net/wire/disguise.h"
 #include "net/wire/entry.h"
 #include "net/wire/seal.h"
 
 #include <string.h>
 
-enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4, HANDOFF_FIELD_COUNT = 3 };
+/* The head has the request's kind, operation and phase, and then the verdict. */
+enum { ADDRESS_FIELD_COUNT = 3, VERDICT_FIELD_COUNT = 4 };
 
-/* ---------------------------------------------------------------- checks, and the bodies without a list */
+/* ---------------------------------------------------------------- what a valid body is */
 
 static const char *hello_problem(const struct reply *reply)
 {
@@ -36,129 +38,16 @@ static const char *data_problem(const struct reply *reply)
     return !data->has_fragment && reply->payload.bytes > 0 ? "a fragment without a tag" : NULL;
 }
 
-/* The promise and the handoffs are left out from the end. */
-static unsigned data_field_count(const struct data_reply *data)
-{
-    if (data->has_handoffs || data->handoff.bits)
-        return DATA_FIELD_COUNT + 1 + HANDOFF_FIELD_COUNT;
-    return DATA_FIELD_COUNT + !tag_is_zero(data->promised);
-}
-
-static void put_handoffs(struct bytes_writer *writer, const struct data_reply *data)
-{
-    const uint32_t count = data->has_handoffs ? data->entry_count : 0;
-    field_put_array(writer, count);
-    for (uint32_t i = 0; i < count; i++)
-        field_put_number(writer, data->handoffs[i].bits);
-    field_put_number(writer, data->handoff.bits);
-    field_put_number(writer, data->handoff_checksum);
-}
-
-static void get_handoffs(struct field_reader *reader, struct data_reply *data)
-{
-    const uint32_t count = field_open_array(reader, "the handoffs are not an array");
-    if (count != 0 && count != data->entry_count)
-        field_fail(reader, "the handoffs do not match the entries");
-    data->has_handoffs = count > 0;
-    for (uint32_t i = 0; !reader->why && i < count; i++)
-        data->handoffs[i].bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
-    field_close_array(reader);
-    data->handoff.bits = (uint32_t)field_get_number(reader, UINT32_MAX, "the position is not a 32-bit number");
-    data->handoff_checksum = (uint32_t)field_get_number(reader, UINT32_MAX, "the checksum is not a 32-bit number");
-}
-
-static void put_data(struct bytes_writer *writer, const struct reply *reply)
-{
-    const struct data_reply *data = &reply->data;
-    field_put_tag(writer, data->trimmed);
-    field_put_tag(writer, data->confirmed);
-    field_put_array(writer, data->entry_count);
-    for (unsigned i = 0; i < data->entry_count; i++)
-        entry_put(writer, &data->entries[i]);
-    if (data->has_fragment)
-        field_put_tag(writer, data->fragment_tag);
-    else
-        field_put_nil(writer);
-    if (data_field_count(data) > DATA_FIELD_COUNT)
-        field_put_tag(writer, data->promised);
-    if (data_field_count(data) > DATA_FIELD_COUNT + 1)
-        put_handoffs(writer, data);
-}
-
-static void get_data(struct field_reader *reader, struct reply *reply)
-{
-    struct data_reply *data = &reply->data;
-    data->trimmed = field_get_tag(reader, "the trimmed tag is malformed");
-    data->confirmed = field_get_tag(reader, "the confirmed tag is malformed");
-    data->entry_count = field_open_array(reader, "the entries are not an array");
-    if (data->entry_count > ENTRY_COUNT_MAX)
-        field_fail(reader, "too many entries");
-    for (unsigned i = 0; !reader->why && i < data->entry_count; i++)
-        entry_get(reader, &data->entries[i]);
-    field_close_array(reader);
-    data->has_fragment = !field_take_nil(reader);
-    if (data->has_fragment)
-        data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
-    if (field_has_more(reader) && !field_take_nil(reader))
-        data->promised = field_get_tag(reader, "the promised tag is malformed");
-    if (field_has_more(reader))
-        get_handoffs(reader, data);
-}
-
-static bool is_empty_vote(const struct consensus_reply *consensus)
-{
-    return consensus->can_vote_empty && consensus->descriptor.bytes == 0;
-}
-
 /* Of PREPARE and ACCEPT. */
 static const char *consensus_problem(const struct reply *reply)
 {
     const struct consensus_reply *consensus = &reply->consensus;
     if (consensus->descriptor.bytes > CONFIG_ENCODED_BYTES_MAX)
         return "the accepted descriptor is too long";
-    return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0) && !is_empty_vote(consensus)
+    return ballot_is_none(consensus->accepted) != (consensus->descriptor.bytes == 0) &&
+                   !consensus_is_empty_vote(consensus)
                ? "an accepted descriptor without a ballot, or an accepted ballot without a descriptor"
                : NULL;
-}
-
-/*
- * Releases before 0.2.0 drop a reply with an accepted ballot and no descriptor. So the ballot of an empty vote travels
- * in a last field, which they skip. It is zero if the last vote is not empty.
- */
-static const struct body_field empty_vote_body[] = {
-    {BODY_BALLOT, 0, 0, "the ballot of the empty vote is malformed"},
-    {0},
-};
-
-static bool has_empty_vote_field(const struct reply *reply)
-{
-    return reply->kind == MESSAGE_PREPARE && reply->status == REPLY_OK && reply->consensus.can_vote_empty;
-}
-
-static void put_promise(struct bytes_writer *writer, const struct body_field *body, const struct reply *reply)
-{
-    struct reply shown = {.consensus = reply->consensus};
-    struct ballot empty_vote = {0};
-    if (is_empty_vote(&reply->consensus)) {
-        empty_vote = reply->consensus.accepted;
-        shown.consensus.accepted = (struct ballot){0};
-    }
-    body_put(writer, body, &shown);
-    body_put(writer, empty_vote_body, &empty_vote);
-}
-
-static void get_empty_vote(struct field_reader *reader, struct reply *reply)
-{
-    struct ballot empty_vote = {0};
-    if (reply->kind != MESSAGE_PREPARE || reply->status != REPLY_OK || !field_has_more(reader))
-        return;
-    body_get(reader, empty_vote_body, &empty_vote);
-    const char *problem = consensus_problem(reply);
-    if (problem)
-        field_fail(reader, problem);
-    reply->consensus.can_vote_empty = true;
-    if (reply->consensus.descriptor.bytes == 0)
-        reply->consensus.accepted = empty_vote;
 }
 
 static const char *settle_problem(const struct reply *reply)
@@ -173,29 +62,153 @@ static const char *settle_problem(const struct reply *reply)
                : "the settled value is not of the announced size";
 }
 
-/* Older releases send no reason. One that only a later release knows is reported as a matter of the role. */
-static void get_denial(struct field_reader *reader, struct reply *reply)
+/* ---------------------------------------------------------------- fields that are no plain members */
+
+static const struct data_reply *data_of(const void *message)
 {
-    if (!field_has_more(reader))
-        return;
+    return &((const struct reply *)message)->data;
+}
+
+static void put_entries(struct bytes_writer *writer, const void *message)
+{
+    const struct data_reply *data = data_of(message);
+    field_put_array(writer, data->entry_count);
+    for (unsigned i = 0; i < data->entry_count; i++)
+        entry_put(writer, &data->entries[i]);
+}
+
+static void get_entries(struct field_reader *reader, void *message)
+{
+    struct data_reply *data = &((struct reply *)message)->data;
+    data->entry_count = field_open_array(reader, "the entries are not an array");
+    if (data->entry_count > ENTRY_COUNT_MAX)
+        field_fail(reader, "too many entries");
+    for (unsigned i = 0; !reader->why && i < data->entry_count; i++)
+        entry_get(reader, &data->entries[i]);
+    field_close_array(reader);
+}
+
+static const struct body_codec entries = {.put = put_entries, .get = get_entries};
+
+static void put_fragment_tag(struct bytes_writer *writer, const void *message)
+{
+    if (data_of(message)->has_fragment)
+        field_put_tag(writer, data_of(message)->fragment_tag);
+    else
+        field_put_nil(writer);
+}
+
+static void get_fragment_tag(struct field_reader *reader, void *message)
+{
+    struct data_reply *data = &((struct reply *)message)->data;
+    data->has_fragment = !field_take_nil(reader);
+    if (data->has_fragment)
+        data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
+}
+
+static const struct body_codec fragment_tag = {.put = put_fragment_tag, .get = get_fragment_tag};
+
+static bool has_promise(const void *message)
+{
+    return !tag_is_zero(data_of(message)->promised);
+}
+
+static void put_promise(struct bytes_writer *writer, const void *message)
+{
+    field_put_tag(writer, data_of(message)->promised);
+}
+
+static void get_promise(struct field_reader *reader, void *message)
+{
+    if (!field_take_nil(reader))
+        ((struct reply *)message)->data.promised = field_get_tag(reader, "the promised tag is malformed");
+}
+
+static const struct body_codec promise = {has_promise, put_promise, get_promise};
+
+static bool has_handoffs(const void *message)
+{
+    return data_of(message)->has_handoffs;
+}
+
+static void put_handoffs(struct bytes_writer *writer, const void *message)
+{
+    const struct data_reply *data = data_of(message);
+    const uint32_t count = data->has_handoffs ? data->entry_count : 0;
+    field_put_array(writer, count);
+    for (uint32_t i = 0; i < count; i++)
+        field_put_number(writer, data->handoffs[i].bits);
+}
+
+static void get_handoffs(struct field_reader *reader, void *message)
+{
+    struct data_reply *data = &((struct reply *)message)->data;
+    const uint32_t count = field_open_array(reader, "the handoffs are not an array");
+    if (count != 0 && count != data->entry_count)
+        field_fail(reader, "the handoffs do not match the entries");
+    data->has_handoffs = count > 0;
+    for (uint32_t i = 0; !reader->why && i < count; i++)
+        data->handoffs[i].bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
+    field_close_array(reader);
+}
+
+static const struct body_codec handoffs = {has_handoffs, put_handoffs, get_handoffs};
+
+static bool has_denial(const void *message)
+{
+    (void)message;
+    return true; /* Early releases send none. */
+}
+
+static void put_denial(struct bytes_writer *writer, const void *message)
+{
+    field_put_number(writer, ((const struct reply *)message)->denial);
+}
+
+/* A reason that only a later release knows is reported as a matter of the role. */
+static void get_denial(struct field_reader *reader, void *message)
+{
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the reason of a denial is not a number");
-    reply->denial = number <= DENIAL_MAX ? (enum denial)number : DENIAL_ROLE;
+    ((struct reply *)message)->denial = number <= DENIAL_MAX ? (enum denial)number : DENIAL_ROLE;
+}
+
+static const struct body_codec denial = {has_denial, put_denial, get_denial};
+
+static bool is_old_map(const void *message)
+{
+    return ((const struct reply *)message)->status == REPLY_OLD_MAP;
 }
 
 /* ---------------------------------------------------------------- the kinds */
 
 struct reply_kind {
     const struct body_field *body;
+    bool has_payload_seal;                             /* which is one more field, */
+    const struct body_field *after_seal;               /* before these optional ones */
     const char *(*problem)(const struct reply *reply); /* NULL: any body is good */
     uint32_t payload_bytes_max;
-    bool has_payload_seal; /* which is one more field, after those of the body */
-    bool has_data;         /* the body is a struct data_reply */
 };
 
-#define FIELD(member, why) BODY_FIELD(struct reply, member, 0, why)
+// clang-format off
+/* A row has the member, the error if its field is malformed, and perhaps further fields of struct body_field. */
+#define FIELD(member, ...) {BODY_MEMBER(struct reply, member), .why = __VA_ARGS__}
+#define OPTIONAL(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_OPTIONAL)
+#define JOINED(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_JOINED)
+#define DETAIL(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_DETAIL)
+#define FLAGGED_BY(flag) .flag_offset = offsetof(struct reply, flag)
+#define OPTIONAL_CODEC(name) {BODY_CODEC(name), .use = BODY_OPTIONAL}
 #define SEALED_PAYLOAD(bytes_max) .payload_bytes_max = (bytes_max), .has_payload_seal = true
 
-// clang-format off
+/* Rows that several kinds have. */
+#define CEILING OPTIONAL(ceiling_z, "the ceiling is out of range", .max = TAG_Z_MAX - 1)
+#define RUN OPTIONAL(run, "the run is not a number")
+#define VOTE                                                                                                           \
+    FIELD(consensus.is_granted, "`is granted` is not a boolean"),                                                      \
+    FIELD(consensus.promised, "the promised ballot is malformed"),                                                     \
+    {BODY_CODEC(disguised_accepted)},                                                                                  \
+    {BODY_MEMBER_OR_NIL(struct reply, consensus.descriptor), .max = CONFIG_ENCODED_BYTES_MAX,                          \
+        .why = "the accepted descriptor is malformed or too long"}
+
 static const struct body_field hello_body[] = {
     FIELD(hello.host, NULL),
     FIELD(hello.incarnation, "the incarnation is not a number"),
@@ -203,27 +216,49 @@ static const struct body_field hello_body[] = {
     FIELD(hello.version_max, "the highest version is not a 32-bit number"),
     {0}};
 
-static const struct body_field consensus_body[] = {
-    FIELD(consensus.is_granted, "`is granted` is not a boolean"),
-    FIELD(consensus.promised, "the promised ballot is malformed"),
-    FIELD(consensus.accepted, "the accepted ballot is malformed"),
-    {BODY_BIN_OR_NIL, CONFIG_ENCODED_BYTES_MAX, offsetof(struct reply, consensus.descriptor),
-        "the accepted descriptor is malformed or too long"},
+static const struct body_field data_body[] = {
+    FIELD(data.trimmed, "the trimmed tag is malformed"),
+    FIELD(data.confirmed, "the confirmed tag is malformed"),
+    {BODY_CODEC(entries)},
+    {BODY_CODEC(fragment_tag)},
+    OPTIONAL_CODEC(promise),
+    OPTIONAL_CODEC(handoffs),
+    JOINED(data.handoff.bits, "the position is not a 32-bit number"),
+    DETAIL(data.handoff_checksum, "the checksum is not a 32-bit number"),
     {0}};
 
-/* The formats of the OK replies that have a body or a payload. */
+/* The formats of the OK replies that have a body or a payload. A HINT can have no body: see disguise_stand_in(). */
 static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
-    [MESSAGE_HELLO] = {.problem = hello_problem, SEALED_PAYLOAD(CLUSTER_ENCODED_BYTES_MAX), .body = hello_body},
+    [MESSAGE_HELLO] = {.problem = hello_problem, .body = hello_body,
+        SEALED_PAYLOAD(CLUSTER_ENCODED_BYTES_MAX), .after_seal = BODY(
+        OPTIONAL_CODEC(disguised_fence),
+        {BODY_MEMBER_OR_NIL(struct reply, hello.numbers), .why = "the commit numbers are malformed",
+            .max = CLUSTER_ENCODED_BYTES_MAX, .use = BODY_OPTIONAL},
+        OPTIONAL(hello.map_serial, "the map's serial number is not a number", FLAGGED_BY(hello.knows_maps)),
+        DETAIL(hello.copy_serial, "the copy's serial number is not a number"),
+        OPTIONAL(hello.knows_watch, "`knows watch` is not a boolean"),
+        OPTIONAL_CODEC(disguised_outvoted),
+        OPTIONAL(hello.settings_serial, "the settings' serial is not a number"),
+        OPTIONAL(hello.moving_percent, "`moving percent` is not a percentage", .max = 100))},
     [MESSAGE_GET_TAG] = {.body = BODY(
         FIELD(tag.newest, "the newest tag is malformed"),
         FIELD(tag.is_full, "`is full` is not a boolean"))},
-    [MESSAGE_GET_DATA] = {.problem = data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .has_data = true},
-    [MESSAGE_LIST_KEYS] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
-        FIELD(keys.has_more, "`has more` is not a boolean"))},
+    [MESSAGE_GET_DATA] = {.problem = data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .body = data_body},
+    [MESSAGE_PUT_DATA] = {.body = BODY(OPTIONAL(handoffs.bits, "handoffs are not a 32-bit number"))},
+    [MESSAGE_LIST_KEYS] = {.body = BODY(
+        FIELD(keys.has_more, "`has more` is not a boolean")),
+        SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .after_seal = BODY(
+        OPTIONAL(keys.has_gap, "`has gap` is not a boolean"),
+        CEILING)},
     [MESSAGE_STATUS] = {SEALED_PAYLOAD(STATUS_BYTES_MAX)},
-    [MESSAGE_PREPARE] = {.problem = consensus_problem, .body = consensus_body},
-    [MESSAGE_ACCEPT] = {.problem = consensus_problem, .body = consensus_body},
-    [MESSAGE_ADOPT] = {.body = BODY(FIELD(adopt.is_adopted, "`is adopted` is not a boolean"))},
+    [MESSAGE_READ_CONFIG] = {.body = BODY(OPTIONAL(is_restored, "`is restored` is not a boolean"))},
+    [MESSAGE_PREPARE] = {.problem = consensus_problem, .body = BODY(VOTE, OPTIONAL_CODEC(disguised_empty_vote))},
+    [MESSAGE_ACCEPT] = {.problem = consensus_problem, .body = BODY(VOTE)},
+    [MESSAGE_JOIN] = {.body = BODY(RUN)},
+    [MESSAGE_FINALIZE] = {.body = BODY(RUN)},
+    [MESSAGE_ADOPT] = {.body = BODY(
+        FIELD(adopt.is_adopted, "`is adopted` is not a boolean"),
+        OPTIONAL(adopt.handoffs.bits, "handoffs are not a 32-bit number"))},
     [MESSAGE_TRANSFER] = {.body = BODY(
         FIELD(transfer.parts_given, "the slices that were given are not a 32-bit number"),
         FIELD(transfer.parts_moved, "the slices that were moved are not a 32-bit number"),
@@ -231,40 +266,54 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(transfer.bytes, "the bytes that were moved are not a number"),
         FIELD(transfer.is_paused, "`is paused` is not a boolean"),
         FIELD(transfer.bytes_per_s, "the rate limit is not a number"),
-        FIELD(transfer.stuck_count, "the count of stuck registers is not a 32-bit number"))},
-    [MESSAGE_CLAIM] = {.problem = data_problem, .has_data = true},
-    [MESSAGE_SETTLE] = {.problem = settle_problem, SEALED_PAYLOAD(AREG_VALUE_BYTES_MAX), .body = BODY(
-        BODY_FIELD(struct reply, settle.result, SETTLED_ABSENT, "the result of a settle is invalid"),
+        FIELD(transfer.stuck_count, "the count of stuck registers is not a 32-bit number"),
+        OPTIONAL(transfer.is_restored, "`is restored` is not a boolean"))},
+    [MESSAGE_CLAIM] = {.problem = data_problem, .body = data_body},
+    [MESSAGE_SETTLE] = {.problem = settle_problem, .body = BODY(
+        FIELD(settle.result, "the result of a settle is invalid", .max = SETTLED_ABSENT),
         FIELD(settle.tag, "the settled tag is malformed"),
-        FIELD(settle.value_bytes, "a size that is not a 32-bit number"))},
-    [MESSAGE_ALLOW] = {SEALED_PAYLOAD(ALLOW_ENCODED_BYTES_MAX), .body = BODY(
-        FIELD(allow.is_fresh, "`is fresh` is not a boolean"))},
+        FIELD(settle.value_bytes, "a size that is not a 32-bit number")),
+        SEALED_PAYLOAD(AREG_VALUE_BYTES_MAX), .after_seal = BODY(
+        OPTIONAL(settle.ttl_left_ms, "the time that is left is out of range", .max = TTL_MS_MAX))},
+    [MESSAGE_ALLOW] = {.body = BODY(
+        FIELD(allow.is_fresh, "`is fresh` is not a boolean")),
+        SEALED_PAYLOAD(ALLOW_ENCODED_BYTES_MAX)},
     [MESSAGE_READ_HISTORY] = {SEALED_PAYLOAD(HISTORY_PAGE_BYTES_MAX)},
-    [MESSAGE_LIST_LOST] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
-        FIELD(keys.has_more, "`has more` is not a boolean"))},
+    [MESSAGE_RESCUE] = {.body = BODY(CEILING)},
+    [MESSAGE_LIST_LOST] = {.body = BODY(
+        FIELD(keys.has_more, "`has more` is not a boolean")),
+        SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX)},
     [MESSAGE_READ_MAP] = {SEALED_PAYLOAD(MAP_ENCODED_BYTES_MAX)},
     [MESSAGE_READ_SETTINGS] = {SEALED_PAYLOAD(SETTINGS_ENCODED_BYTES_MAX)},
-    [MESSAGE_WATCH] = {SEALED_PAYLOAD(WATCH_PAGE_BYTES_MAX), .body = BODY(
-        BODY_FIELD(struct reply, watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"),
+    [MESSAGE_WATCH] = {.body = BODY(
+        FIELD(watch.cursor, "the cursor is malformed or too long", .max = WATCH_CURSOR_BYTES_MAX),
         FIELD(watch.is_restarted, "`is restarted` is not a boolean"),
         FIELD(watch.has_more, "`has more` is not a boolean"),
-        FIELD(watch.is_crowded, "`is crowded` is not a boolean"))},
+        FIELD(watch.is_crowded, "`is crowded` is not a boolean")),
+        SEALED_PAYLOAD(WATCH_PAGE_BYTES_MAX), .after_seal = BODY(
+        OPTIONAL(watch.shows_versions, "`shows versions` is not a boolean"))},
+};
+
+/* The formats of all other replies, by their status on the wire. UNSUPPORTED can have no body, like a HINT. */
+static const struct reply_kind refusals[REPLY_UNSUPPORTED + 1] = {
+    [REPLY_UNKNOWN_CONFIG] = {.body = BODY(OPTIONAL_CODEC(disguised_fence))},
+    [REPLY_BUSY] = {.body = BODY(OPTIONAL_CODEC(disguised_fence), OPTIONAL_CODEC(disguised_held))},
+    [REPLY_DENIED] = {.body = BODY(OPTIONAL_CODEC(denial))},
+    [REPLY_INVALID] = {.body = BODY(
+        OPTIONAL_CODEC(disguised_status),
+        DETAIL(map_serial, "the map's serial number is not a number", .applies = is_old_map))},
+    [REPLY_VERSION] = {.problem = hello_problem, .body = hello_body},
 };
 // clang-format on
-
-/* The formats of replies with any other status. */
-static const struct reply_kind version_kind = {.problem = hello_problem, .body = hello_body};
-static const struct reply_kind refusal_kind = {0};
 
 static const struct reply_kind *kind_of(uint64_t number, enum reply_status status)
 {
     if (!message_may_travel(number))
         return NULL;
-    if (!message_row((enum message_kind)number).name) /* BUSY: there was no room for the request's payload */
-        return status == REPLY_UNSUPPORTED || status == REPLY_BUSY ? &refusal_kind : NULL;
-    if (status == REPLY_OK)
-        return &kinds[number];
-    return status == REPLY_VERSION ? &version_kind : &refusal_kind;
+    /* BUSY: there was no room for the request's payload. */
+    if (!message_row((enum message_kind)number).name && status != REPLY_UNSUPPORTED && status != REPLY_BUSY)
+        return NULL;
+    return status == REPLY_OK ? &kinds[number] : &refusals[disguise_status(status)];
 }
 
 /* Check that the status of `next` fits the reply. The descriptor's content is not checked. */
@@ -291,11 +340,11 @@ static const char *next_problem(const struct reply *reply)
 /* Why the reply is invalid, as a static text; NULL: it is valid. Used before encoding and after decoding. */
 static const char *reply_problem(const struct reply *reply)
 {
+    if (reply->status > (enum reply_status)REPLY_STATUS_MAX)
+        return "an unknown status";
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     if (!kind)
         return "an unknown kind of reply";
-    if (reply->status > (enum reply_status)REPLY_STATUS_MAX)
-        return "an unknown status";
     const char *problem = next_problem(reply);
     if (problem)
         return problem;
@@ -304,180 +353,7 @@ static const char *reply_problem(const struct reply *reply)
     return kind->problem ? kind->problem(reply) : NULL;
 }
 
-/*
- * These replies may end with the state of the fence, and a HELLO then with commit numbers, two serial numbers of
- * maps, `knows_watch`, and `is_outvoted`. Older releases skip them.
- */
-static bool may_show_fence(const struct reply *reply)
-{
-    return reply->status == REPLY_OK ? reply->kind == MESSAGE_HELLO
-                                     : reply->status == REPLY_BUSY || reply->status == REPLY_UNKNOWN_CONFIG;
-}
-
-/* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. With other states, it is a field. */
-enum { OUTVOTED_NUMBER = 4 };
-
-/* REPLY_HELD travels as BUSY, followed by FENCE_NONE and a flag. */
-enum { HELD_FIELD_COUNT = 2 };
-
-static void put_held(struct bytes_writer *writer)
-{
-    field_put_number(writer, FENCE_NONE);
-    field_put_bool(writer, true);
-}
-
-static void get_held(struct field_reader *reader, struct reply *reply)
-{
-    if (reply->status == REPLY_BUSY && reply->fence == FENCE_NONE && field_has_more(reader) &&
-        field_get_bool(reader, "`is held` is not a boolean"))
-        reply->status = REPLY_HELD;
-}
-
-static unsigned fence_field_count(const struct reply *reply)
-{
-    if (!may_show_fence(reply))
-        return 0;
-    if (reply->status != REPLY_OK)
-        return reply->fence != FENCE_NONE;
-    if (reply->hello.knows_maps && reply->hello.moving_percent > 0)
-        return 8;
-    if (reply->hello.knows_maps && reply->hello.settings_serial > 0)
-        return 7;
-    if (reply->hello.knows_maps && reply->hello.is_outvoted && reply->fence != FENCE_NONE)
-        return 6;
-    if (reply->hello.knows_maps)
-        return 4 + reply->hello.knows_watch;
-    return reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE || reply->hello.is_outvoted;
-}
-
-static void get_fence(struct field_reader *reader, struct reply *reply)
-{
-    if (!may_show_fence(reply) || !field_has_more(reader))
-        return;
-    /* A state of a later release is one in which the host does not vote. */
-    const uint64_t state = field_get_number(reader, UINT64_MAX, "the state of the fence is not a number");
-    if (state != OUTVOTED_NUMBER)
-        reply->fence = state <= FENCE_DAMAGED ? (enum fence_state)state : FENCE_WAITING;
-    else if (reply->status == REPLY_OK)
-        reply->hello.is_outvoted = true;
-    if (reply->status == REPLY_OK && field_has_more(reader))
-        reply->hello.numbers =
-            field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
-    if (reply->status != REPLY_OK || !field_has_more(reader))
-        return;
-    reply->hello.knows_maps = true;
-    reply->hello.map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
-    reply->hello.copy_serial = field_get_number(reader, UINT64_MAX, "the copy's serial number is not a number");
-    reply->hello.knows_watch = field_has_more(reader) && field_get_bool(reader, "`knows watch` is not a boolean");
-    reply->hello.is_outvoted |= field_has_more(reader) && field_get_bool(reader, "`is outvoted` is not a boolean");
-    if (field_has_more(reader))
-        reply->hello.settings_serial = field_get_number(reader, UINT64_MAX, "the settings' serial is not a number");
-    if (field_has_more(reader))
-        reply->hello.moving_percent = (uint8_t)field_get_number(reader, 100, "`moving percent` is not a percentage");
-}
-
-/* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
-static unsigned late_status_field_count(const struct reply *reply)
-{
-    return (reply->status > REPLY_UNSUPPORTED && reply->status != REPLY_HELD) + (reply->status == REPLY_OLD_MAP);
-}
-
-static enum reply_status status_on_wire(const struct reply *reply)
-{
-    return reply->status == REPLY_HELD ? REPLY_BUSY : late_status_field_count(reply) ? REPLY_INVALID : reply->status;
-}
-
-static void get_late_status(struct field_reader *reader, struct reply *reply)
-{
-    if (reply->status != REPLY_INVALID || !field_has_more(reader))
-        return;
-    const uint64_t status = field_get_number(reader, UINT64_MAX, "the status is not a number");
-    if (status > REPLY_UNSUPPORTED && status <= REPLY_DELETED)
-        reply->status = (enum reply_status)status;
-    if (reply->status == REPLY_OLD_MAP)
-        reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
-}
-
-/* These may end with the member's ceiling, which older releases skip. */
-static bool may_show_ceiling(const struct reply *reply)
-{
-    return reply->status == REPLY_OK && (reply->kind == MESSAGE_LIST_KEYS || reply->kind == MESSAGE_RESCUE);
-}
-
-static bool shows_ceiling(const struct reply *reply)
-{
-    return may_show_ceiling(reply) && reply->ceiling_z > 0;
-}
-
-static bool is_flag_set(const struct reply *reply)
-{
-    return reply->status == REPLY_OK && ((reply->kind == MESSAGE_LIST_KEYS && reply->keys.has_gap) ||
-                                         (reply->kind == MESSAGE_READ_CONFIG && reply->is_restored) ||
-                                         (reply->kind == MESSAGE_TRANSFER && reply->transfer.is_restored) ||
-                                         (reply->kind == MESSAGE_WATCH && reply->watch.shows_versions));
-}
-
-/* The flag is one more field if it is set, or if the ceiling follows. Older releases skip it. */
-static bool has_flag(const struct reply *reply)
-{
-    return is_flag_set(reply) || (reply->kind == MESSAGE_LIST_KEYS && shows_ceiling(reply));
-}
-
-static void get_flag(struct field_reader *reader, struct reply *reply)
-{
-    if (reply->status != REPLY_OK || !field_has_more(reader))
-        return;
-    if (reply->kind == MESSAGE_LIST_KEYS)
-        reply->keys.has_gap = field_get_bool(reader, "`has gap` is not a boolean");
-    else if (reply->kind == MESSAGE_READ_CONFIG)
-        reply->is_restored = field_get_bool(reader, "`is restored` is not a boolean");
-    else if (reply->kind == MESSAGE_TRANSFER)
-        reply->transfer.is_restored = field_get_bool(reader, "`is restored` is not a boolean");
-    else if (reply->kind == MESSAGE_WATCH)
-        reply->watch.shows_versions = field_get_bool(reader, "`shows versions` is not a boolean");
-}
-
-/* A settled value with a TTL ends with the time that is left. */
-static bool has_ttl(const struct reply *reply)
-{
-    return reply->status == REPLY_OK && reply->kind == MESSAGE_SETTLE && reply->settle.ttl_left_ms > 0;
-}
-
-static void get_ttl(struct field_reader *reader, struct reply *reply)
-{
-    if (reply->status == REPLY_OK && reply->kind == MESSAGE_SETTLE && field_has_more(reader))
-        reply->settle.ttl_left_ms = field_get_number(reader, TTL_MS_MAX, "the time that is left is out of range");
-}
-
-/* These may end with the host's run, which older releases skip. */
-static bool may_show_run(const struct reply *reply)
-{
-    return reply->status == REPLY_OK && (reply->kind == MESSAGE_JOIN || reply->kind == MESSAGE_FINALIZE);
-}
-
-static bool shows_run(const struct reply *reply)
-{
-    return may_show_run(reply) && reply->run != 0;
-}
-
-/* An acknowledgement ends with the member's handoffs, if it has some. */
-static bool may_show_handoffs(const struct reply *reply)
-{
-    return reply->status == REPLY_OK && (reply->kind == MESSAGE_PUT_DATA || reply->kind == MESSAGE_ADOPT);
-}
-
-static struct voters handoffs_of(const struct reply *reply)
-{
-    return reply->kind == MESSAGE_ADOPT ? reply->adopt.handoffs : reply->handoffs;
-}
-
-static bool shows_handoffs(const struct reply *reply)
-{
-    return may_show_handoffs(reply) && handoffs_of(reply).bits != 0;
-}
-
-/* The fields of the head that follow the reply's address. */
-enum { VERDICT_FIELD_COUNT = 4 };
+/* ---------------------------------------------------------------- writing and reading */
 
 static void put_verdict(struct bytes_writer *writer, enum reply_status status, struct link next, size_t payload_bytes)
 {
@@ -497,89 +373,26 @@ static void get_verdict(struct field_reader *reader, struct reply *reply)
     reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
 }
 
-/*
- * A hint or a refusal may name a configuration that release 0.2.0 cannot decode. Then a verdict for that release comes
- * first, and it skips the rest. A hint gives it a stand-in, so that it asks the members. Their refusal is UNSUPPORTED,
- * which it reports as a version error.
- */
-static size_t stand_in_of(const struct reply *reply, uint8_t stand_in[CONFIG_ENCODED_BYTES_MAX])
-{
-    const bool is_hint_or_refusal = reply->status != REPLY_OK || reply->kind == MESSAGE_HINT;
-    return is_hint_or_refusal && reply->next.status != LINK_NONE ? config_stand_in(reply->next.descriptor, stand_in)
-                                                                 : 0;
-}
-
-static bool may_be_for_former_release(uint64_t kind, enum reply_status status)
-{
-    return status == REPLY_UNSUPPORTED || (status == REPLY_OK && kind == MESSAGE_HINT);
-}
-
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
-    uint8_t stand_in[CONFIG_ENCODED_BYTES_MAX];
-    const size_t stand_in_bytes = stand_in_of(reply, stand_in);
     CHECK(reply_problem(reply) == NULL);
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
-    const unsigned data_count = kind->has_data ? data_field_count(&reply->data) : 0;
-    const bool is_denied = reply->status == REPLY_DENIED;
-    const unsigned late_count = late_status_field_count(reply);
-    const unsigned fence_count = fence_field_count(reply);
-    const unsigned held_count = reply->status == REPLY_HELD ? HELD_FIELD_COUNT : 0;
-    field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
-                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply) + held_count +
-                                shows_handoffs(reply) + (stand_in_bytes > 0 ? VERDICT_FIELD_COUNT : 0));
+    const uint32_t body_count = body_field_count(kind->body, reply);
+    const uint32_t later_count = body_field_count(kind->after_seal, reply);
+    struct stand_in stand_in;
+    const bool has_stand_in = disguise_stand_in(reply, &stand_in);
+    field_put_array(writer, ADDRESS_FIELD_COUNT + (has_stand_in ? 2 : 1) * VERDICT_FIELD_COUNT + body_count +
+                                kind->has_payload_seal + later_count);
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
-    if (stand_in_bytes > 0 && reply->status == REPLY_OK)
-        put_verdict(writer, REPLY_OK, (struct link){LINK_FINALIZED, slice_borrow(stand_in, stand_in_bytes)}, 0);
-    else if (stand_in_bytes > 0)
-        put_verdict(writer, REPLY_UNSUPPORTED, (struct link){0}, 0);
-    put_verdict(writer, status_on_wire(reply), reply->next, reply->payload.bytes);
-    if (has_empty_vote_field(reply))
-        put_promise(writer, kind->body, reply);
-    else
-        body_put(writer, kind->body, reply);
-    if (kind->has_data)
-        put_data(writer, reply);
-    if (is_denied)
-        field_put_number(writer, reply->denial);
-    if (late_count > 0)
-        field_put_number(writer, reply->status);
-    if (late_count > 1)
-        field_put_number(writer, reply->map_serial);
+    if (has_stand_in)
+        put_verdict(writer, stand_in.status, stand_in.next, 0);
+    put_verdict(writer, disguise_status(reply->status), reply->next, reply->payload.bytes);
+    body_put(writer, kind->body, body_count, reply);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
-    if (has_flag(reply))
-        field_put_bool(writer, is_flag_set(reply));
-    if (shows_ceiling(reply))
-        field_put_number(writer, reply->ceiling_z);
-    if (has_ttl(reply))
-        field_put_number(writer, reply->settle.ttl_left_ms);
-    if (shows_run(reply))
-        field_put_number(writer, reply->run);
-    if (shows_handoffs(reply))
-        field_put_number(writer, handoffs_of(reply).bits);
-    if (held_count > 0)
-        put_held(writer);
-    if (fence_count > 0)
-        field_put_number(writer,
-                         reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
-    if (fence_count > 1)
-        field_put_bin_or_nil(writer, reply->hello.numbers);
-    if (fence_count > 2) {
-        field_put_number(writer, reply->hello.map_serial);
-        field_put_number(writer, reply->hello.copy_serial);
-    }
-    if (fence_count > 4)
-        field_put_bool(writer, reply->hello.knows_watch);
-    if (fence_count > 5)
-        field_put_bool(writer, reply->hello.is_outvoted);
-    if (fence_count > 6)
-        field_put_number(writer, reply->hello.settings_serial);
-    if (fence_count > 7)
-        field_put_number(writer, reply->hello.moving_percent);
+    body_put(writer, kind->after_seal, later_count, reply);
 }
 
 #define FITS_HELLO(body) (sizeof(struct body) <= sizeof(struct hello_reply))
@@ -607,7 +420,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
     get_verdict(reader, reply);
-    if (may_be_for_former_release(number, reply->status) && field_has_more(reader))
+    if (disguise_may_be_stand_in(number, reply->status) && field_has_more(reader))
         get_verdict(reader, reply);
     const struct reply_kind *kind = kind_of(number, reply->status);
     if (!kind) {
@@ -616,27 +429,10 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     }
     reply->kind = (enum message_kind)number;
     body_get(reader, kind->body, reply);
-    if (kind->has_data)
-        get_data(reader, reply);
-    if (reply->status == REPLY_DENIED)
-        get_denial(reader, reply);
-    get_late_status(reader, reply);
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
-    get_flag(reader, reply);
-    if (may_show_ceiling(reply) && field_has_more(reader))
-        reply->ceiling_z = field_get_number(reader, TAG_Z_MAX - 1, "the ceiling is out of range");
-    get_ttl(reader, reply);
-    if (may_show_run(reply) && field_has_more(reader))
-        reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");
-    if (may_show_handoffs(reply) && field_has_more(reader)) {
-        struct voters *handoffs = reply->kind == MESSAGE_ADOPT ? &reply->adopt.handoffs : &reply->handoffs;
-        handoffs->bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
-    }
-    get_fence(reader, reply);
-    get_held(reader, reply);
-    get_empty_vote(reader, reply);
+    body_get(reader, kind->after_seal, reply);
     field_close_array(reader);
     const char *problem = reader->why ? NULL : reply_problem(reply);
     if (problem)

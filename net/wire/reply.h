@@ -3,9 +3,8 @@
  *
  *     [kind, op, phase, status, next's status, next's descriptor or nil, payload bytes or nil, body ...]
  *
- * The body's fields are those of the kind if the status is OK, those of HELLO if it is VERSION; otherwise there are
- * none. After the body of a kind whose payload is no fragment (HELLO, LIST_KEYS, STATUS) comes the payload's checksum
- * (net/wire/seal.h), also if there is no payload. GET_DATA and CLAIM end with `promised`, unless it is zero.
+ * The body's fields are those of the kind if the status is OK, and else those of the status; reply.c has their tables.
+ * A kind whose payload is no fragment also has the payload's checksum (net/wire/seal.h), even without a payload.
  *
  * One function says what a valid reply is, for both directions, as for requests.
  */

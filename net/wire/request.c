@@ -113,6 +113,33 @@ static const char *watch_problem(const struct request *request)
                : "the watched shards are out of range";
 }
 
+/* ---------------------------------------------------------------- fields that depend on others */
+
+static void put_wanted_tag(struct bytes_writer *writer, const void *message)
+{
+    const struct get_data *get = &((const struct request *)message)->get_data;
+    if (get->want == WANT_TAG)
+        field_put_tag(writer, get->tag);
+    else
+        field_put_nil(writer);
+}
+
+static void get_wanted_tag(struct field_reader *reader, void *message)
+{
+    struct get_data *get = &((struct request *)message)->get_data;
+    if (get->want == WANT_TAG)
+        get->tag = field_get_tag(reader, "the wanted tag is malformed");
+    else
+        field_get_nil(reader, "an unexpected tag");
+}
+
+static const struct body_codec wanted_tag = {.put = put_wanted_tag, .get = get_wanted_tag};
+
+static bool is_decided_put(const void *message)
+{
+    return ((const struct request *)message)->put_data.entry.lineage.bytes > 0;
+}
+
 /* ---------------------------------------------------------------- the kinds */
 
 /* Whether a kind of request carries a descriptor. */
@@ -129,32 +156,70 @@ struct request_kind {
     uint32_t payload_bytes_max;
 };
 
-#define FIELD(member, why) BODY_FIELD(struct request, member, 0, why)
-#define FIELD_UP_TO(member, max, why) BODY_FIELD(struct request, member, max, why)
+// clang-format off
+/* A row has the member, the error if its field is malformed, and perhaps further fields of struct body_field. */
+#define FIELD(member, ...) {BODY_MEMBER(struct request, member), .why = __VA_ARGS__}
+#define OPTIONAL(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_OPTIONAL)
+#define JOINED(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_JOINED)
+#define DETAIL(member, ...) FIELD(member, __VA_ARGS__, .use = BODY_DETAIL)
+#define FLAGGED_BY(flag) .flag_offset = offsetof(struct request, flag)
+
+/* Rows that several kinds have. */
+#define MAP_SERIAL OPTIONAL(map_serial, "the map's serial number is not a number", FLAGGED_BY(knows_maps))
+#define MAY_EXCEED_QUOTA OPTIONAL(may_exceed_quota, "`may exceed quota` is not a boolean")
+#define DUE_MS OPTIONAL(due_ms, "the deadline is not a 32-bit number")
+#define HOLD_ID OPTIONAL(hold.id, "the id of a hold is not a number")
 
 /* The kinds that have a body, a descriptor or a payload. */
-// clang-format off
 static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
-    [MESSAGE_HELLO] = {.body = BODY(FIELD(hello.wants_cluster, "`wants cluster` is not a boolean"))},
+    [MESSAGE_HELLO] = {.body = BODY(
+        FIELD(hello.wants_cluster, "`wants cluster` is not a boolean"),
+        {BODY_MEMBER_OR_NIL(struct request, hello.numbers), .why = "the commit numbers are malformed",
+            .max = CLUSTER_ENCODED_BYTES_MAX, .use = BODY_OPTIONAL},
+        MAP_SERIAL,
+        OPTIONAL(hello.bounds, "the bounds are malformed", .max = CLUSTER_ENCODED_BYTES_MAX))},
     [MESSAGE_GET_TAG] = {.problem = get_tag_problem, .body = BODY(
-        FIELD(get_tag.fragment_bytes, "a size that is not a 32-bit number"))},
+        FIELD(get_tag.fragment_bytes, "a size that is not a 32-bit number"),
+        MAY_EXCEED_QUOTA)},
     [MESSAGE_GET_DATA] = {.problem = get_data_problem, .body = BODY(
-        FIELD_UP_TO(get_data.want, WANT_TAG, "the choice of fragment is invalid"))},
+        FIELD(get_data.want, "the choice of fragment is invalid", .max = WANT_TAG),
+        {BODY_CODEC(wanted_tag)},
+        HOLD_ID,
+        DETAIL(hold.age_ms, "the age in a hold is not a 32-bit number"),
+        DETAIL(hold.time_ms, "the time of a hold is not a 32-bit number"),
+        DETAIL(hold.has_others, "`has others` is not a boolean"),
+        OPTIONAL(get_data.handoff.bits, "the wanted handoff is not a 32-bit number"))},
     [MESSAGE_PUT_DATA] = {.problem = put_data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .body = BODY(
-        FIELD(put_data.entry, NULL))},
+        FIELD(put_data.entry, NULL),
+        FIELD(put_data.dead_min, "the smallest dead tag is malformed", .applies = is_decided_put),
+        OPTIONAL(put_data.replaces_corrupt, "`replaces corrupt` is not a boolean"),
+        MAY_EXCEED_QUOTA,
+        DUE_MS,
+        OPTIONAL(put_data.handoffs.positions.bits, "the handoffs are not a 32-bit number"),
+        DETAIL(put_data.handoffs.checksum, "the checksum of the handoffs is not a 32-bit number"),
+        DETAIL(put_data.handoffs.cause, "the cause of the handoffs is invalid", .max = HANDOFF_OF_MOVE),
+        DETAIL(put_data.handoffs.lacks_own, "`lacks own` is not a boolean"))},
     [MESSAGE_CONFIRM] = {.problem = confirm_problem, .body = BODY(
         FIELD(confirm.tag, "the confirmed tag is malformed"))},
     [MESSAGE_LIST_KEYS] = {.problem = list_keys_problem, .body = BODY(
-        FIELD_UP_TO(list_keys.prefix, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long"),
-        FIELD_UP_TO(list_keys.after, AREG_KEY_BYTES_MAX, "the start key is malformed or too long"),
-        FIELD(list_keys.key_count_max, "the count of keys is not a 32-bit number"))},
+        FIELD(list_keys.prefix, "the prefix is malformed or too long", .max = AREG_KEY_BYTES_MAX),
+        FIELD(list_keys.after, "the start key is malformed or too long", .max = AREG_KEY_BYTES_MAX),
+        FIELD(list_keys.key_count_max, "the count of keys is not a 32-bit number"),
+        OPTIONAL(list_keys.wants_sizes, "`wants sizes` is not a boolean"),
+        OPTIONAL(list_keys.parts, "the slices to be listed are not a 32-bit number"),
+        DETAIL(list_keys.wants_values, "`wants values` is not a boolean"),
+        OPTIONAL(list_keys.wants_summaries, "`wants summaries` is not a boolean"),
+        DETAIL(list_keys.delimiter, "the delimiter is malformed or too long", .max = AREG_DELIMITER_BYTES_MAX))},
     [MESSAGE_WRITE_CONFIG] = {.descriptor = DESCRIPTOR_NEEDED},
     [MESSAGE_PREPARE] = {.problem = prepare_problem, .body = BODY(
-        FIELD(prepare.ballot, "the ballot of a prepare is malformed"))},
+        FIELD(prepare.ballot, "the ballot of a prepare is malformed"),
+        MAP_SERIAL)},
     [MESSAGE_ACCEPT] = {.problem = accept_problem, .descriptor = DESCRIPTOR_NEEDED, .body = BODY(
-        FIELD(accept.ballot, "the ballot of an accept is malformed"))},
-    [MESSAGE_JOIN] = {.descriptor = DESCRIPTOR_NEEDED},
-    [MESSAGE_FINALIZE] = {.descriptor = DESCRIPTOR_NEEDED},
+        FIELD(accept.ballot, "the ballot of an accept is malformed"),
+        MAP_SERIAL)},
+    [MESSAGE_JOIN] = {.descriptor = DESCRIPTOR_NEEDED, .body = BODY(MAP_SERIAL)},
+    [MESSAGE_FINALIZE] = {.descriptor = DESCRIPTOR_NEEDED, .body = BODY(
+        OPTIONAL(finalize.run, "the run is not a number", FLAGGED_BY(finalize.names_run)))},
     [MESSAGE_ADOPT] = {.problem = adopt_problem, .body = BODY(FIELD(adopt.entry, NULL))},
     [MESSAGE_TRANSFER] = {.problem = transfer_problem, .descriptor = DESCRIPTOR_OPTIONAL,
         .payload_bytes_max = RESCUE_ORDER_BYTES_MAX, .body = BODY(
@@ -168,9 +233,15 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_CLAIM] = {.problem = claim_problem, .body = BODY(
         FIELD(claim.ballot, "the ballot of a claim is malformed"),
         FIELD(claim.newest_max, "the condition of a claim is malformed"),
-        FIELD(claim.needed_bytes, "the size in a claim is not a 32-bit number"))},
+        FIELD(claim.needed_bytes, "the size in a claim is not a 32-bit number"),
+        MAY_EXCEED_QUOTA,
+        DUE_MS,
+        OPTIONAL(claim.is_open, "`is open` is not a boolean"),
+        HOLD_ID,
+        JOINED(hold.passes, "`passes` is not a boolean"),
+        DETAIL(hold.waits_for_pause, "`waits for pause` is not a boolean"))},
     [MESSAGE_SETTLE] = {.problem = settle_problem, .body = BODY(
-        FIELD_UP_TO(settle.goal, SETTLE_VALUE, "the goal of a settle is invalid"),
+        FIELD(settle.goal, "the goal of a settle is invalid", .max = SETTLE_VALUE),
         FIELD(settle.config_index, "the configuration's index is not a 32-bit number"),
         FIELD(settle.tag, "the tag in a settle is malformed"),
         FIELD(settle.value_bytes, "a size that is not a 32-bit number"))},
@@ -191,196 +262,15 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(write_map.digest, "the settings' digest is malformed"))},
     [MESSAGE_WATCH] = {.problem = watch_problem, .body = BODY(
         FIELD(watch.shard_count, "the count of shards is not a 32-bit number"),
-        FIELD_UP_TO(watch.prefix, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long"),
+        FIELD(watch.prefix, "the prefix is malformed or too long", .max = AREG_KEY_BYTES_MAX),
         FIELD(watch.is_exact, "`is exact` is not a boolean"),
-        FIELD_UP_TO(watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"),
-        FIELD(watch.is_prompt, "`is prompt` is not a boolean"))},
+        FIELD(watch.cursor, "the cursor is malformed or too long", .max = WATCH_CURSOR_BYTES_MAX),
+        FIELD(watch.is_prompt, "`is prompt` is not a boolean"),
+        OPTIONAL(watch.shows_versions, "`shows versions` is not a boolean"),
+        DETAIL(hold.id, "the id of a pause is not a number"),
+        DETAIL(hold.time_ms, "the time of a pause is not a 32-bit number"))},
 };
 // clang-format on
-
-/*
- * Four kinds end with a field that depends on the others: the numbers of a HELLO, which 0.0.1 skips; the wanted tag or
- * nil; the smallest dead tag, only in decided configurations; and the wish for sizes in a listing, only if it is set
- * or parts follow.
- */
-static bool has_tail(const struct request *request)
-{
-    return (request->kind == MESSAGE_HELLO && (request->hello.numbers.bytes > 0 || request->knows_maps)) ||
-           request->kind == MESSAGE_GET_DATA ||
-           (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0) ||
-           (request->kind == MESSAGE_LIST_KEYS &&
-            (request->list_keys.wants_sizes || request->list_keys.parts != 0 || request->list_keys.wants_summaries));
-}
-
-static void put_tail(struct bytes_writer *writer, const struct request *request)
-{
-    if (request->kind == MESSAGE_HELLO)
-        field_put_bin_or_nil(writer, request->hello.numbers);
-    else if (request->kind == MESSAGE_PUT_DATA)
-        field_put_tag(writer, request->put_data.dead_min);
-    else if (request->kind == MESSAGE_LIST_KEYS)
-        field_put_bool(writer, request->list_keys.wants_sizes);
-    else if (request->get_data.want == WANT_TAG)
-        field_put_tag(writer, request->get_data.tag);
-    else
-        field_put_nil(writer);
-}
-
-static void get_tail(struct field_reader *reader, struct request *request)
-{
-    if (request->kind == MESSAGE_HELLO && field_has_more(reader))
-        request->hello.numbers =
-            field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
-    else if (request->kind == MESSAGE_PUT_DATA && has_tail(request))
-        request->put_data.dead_min = field_get_tag(reader, "the smallest dead tag is malformed");
-    else if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
-        request->list_keys.wants_sizes = field_get_bool(reader, "`wants sizes` is not a boolean");
-    else if (request->kind == MESSAGE_GET_DATA && request->get_data.want == WANT_TAG)
-        request->get_data.tag = field_get_tag(reader, "the wanted tag is malformed");
-    else if (request->kind == MESSAGE_GET_DATA)
-        field_get_nil(reader, "an unexpected tag");
-}
-
-static bool needs_room(const struct request *request)
-{
-    return request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA;
-}
-
-static bool may_be_due(enum message_kind kind)
-{
-    return kind == MESSAGE_CLAIM || kind == MESSAGE_PUT_DATA;
-}
-
-/* A get-data, a claim and a watch may end with these fields, which older releases skip. */
-static const struct body_field *hold_body_of(enum message_kind kind)
-{
-    static const struct body_field of_get_data[] = {
-        FIELD(hold.id, "the id of a hold is not a number"),
-        FIELD(hold.age_ms, "the age in a hold is not a 32-bit number"),
-        FIELD(hold.time_ms, "the time of a hold is not a 32-bit number"),
-        FIELD(hold.has_others, "`has others` is not a boolean"),
-        {0},
-    };
-    static const struct body_field of_claim[] = {
-        FIELD(hold.id, "the id of a hold is not a number"),
-        FIELD(hold.passes, "`passes` is not a boolean"),
-        FIELD(hold.waits_for_pause, "`waits for pause` is not a boolean"),
-        {0},
-    };
-    static const struct body_field of_watch[] = {
-        FIELD(watch.shows_versions, "`shows versions` is not a boolean"),
-        FIELD(hold.id, "the id of a pause is not a number"),
-        FIELD(hold.time_ms, "the time of a pause is not a 32-bit number"),
-        {0},
-    };
-    if (kind == MESSAGE_WATCH)
-        return of_watch;
-    return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_CLAIM ? of_claim : NULL;
-}
-
-/* In a configuration with handoffs, a get-data and a put-data may end with these fields. */
-static const struct body_field *handoff_body_of(enum message_kind kind)
-{
-    static const struct body_field of_get_data[] = {
-        FIELD(get_data.handoff.bits, "the wanted handoff is not a 32-bit number"),
-        {0},
-    };
-    static const struct body_field of_put_data[] = {
-        FIELD(put_data.handoffs.positions.bits, "the handoffs are not a 32-bit number"),
-        FIELD(put_data.handoffs.checksum, "the checksum of the handoffs is not a 32-bit number"),
-        FIELD_UP_TO(put_data.handoffs.cause, HANDOFF_OF_MOVE, "the cause of the handoffs is invalid"),
-        FIELD(put_data.handoffs.lacks_own, "`lacks own` is not a boolean"),
-        {0},
-    };
-    return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_PUT_DATA ? of_put_data : NULL;
-}
-
-static const struct body_field *handoff_of(const struct request *request)
-{
-    const bool has_some = (request->kind == MESSAGE_GET_DATA && request->get_data.handoff.bits) ||
-                          (request->kind == MESSAGE_PUT_DATA && request->put_data.handoffs.positions.bits);
-    return has_some ? handoff_body_of(request->kind) : NULL;
-}
-
-static const struct body_field *hold_of(const struct request *request)
-{
-    const struct body_field *body = hold_body_of(request->kind);
-    if (request->kind == MESSAGE_WATCH)
-        return request->watch.shows_versions ? body : NULL;
-    return body && (request->hold.id || request->hold.passes || handoff_of(request)) ? body : NULL;
-}
-
-/*
- * Two flags, a deadline and a claim's own flag may follow the tail, and are left out from the end if they are not set.
- * Older releases skip them.
- */
-static bool has_open_flag(const struct request *request)
-{
-    return request->kind == MESSAGE_CLAIM && (request->claim.is_open || hold_of(request));
-}
-
-static bool has_due(const struct request *request)
-{
-    return may_be_due(request->kind) && (request->due_ms > 0 || has_open_flag(request) || handoff_of(request));
-}
-
-static bool has_quota_flag(const struct request *request)
-{
-    return needs_room(request) && (request->may_exceed_quota || has_due(request));
-}
-
-static bool has_corrupt_flag(const struct request *request)
-{
-    return request->kind == MESSAGE_PUT_DATA && (request->put_data.replaces_corrupt || has_quota_flag(request));
-}
-
-/* These may end with the serial number of the sender's map, which older releases skip. */
-static bool may_show_map(const struct request *request)
-{
-    return request->kind == MESSAGE_HELLO || request->kind == MESSAGE_JOIN || request->kind == MESSAGE_PREPARE ||
-           request->kind == MESSAGE_ACCEPT;
-}
-
-static bool shows_map(const struct request *request)
-{
-    return may_show_map(request) && request->knows_maps;
-}
-
-static bool has_bounds(const struct request *request)
-{
-    return request->kind == MESSAGE_HELLO && shows_map(request) && request->hello.bounds.bytes > 0;
-}
-
-/* A FINALIZE may end with the receiver's run, which older releases skip. */
-static bool names_run(const struct request *request)
-{
-    return request->kind == MESSAGE_FINALIZE && request->finalize.names_run;
-}
-
-/* A worker's listing ends with two more fields, which older releases skip. */
-static const struct body_field parts_body[] = {
-    FIELD(list_keys.parts, "the slices to be listed are not a 32-bit number"),
-    FIELD(list_keys.wants_values, "`wants values` is not a boolean"),
-    {0},
-};
-
-/* A listing of objects has these after them. */
-static const struct body_field objects_body[] = {
-    FIELD(list_keys.wants_summaries, "`wants summaries` is not a boolean"),
-    FIELD_UP_TO(list_keys.delimiter, AREG_DELIMITER_BYTES_MAX, "the delimiter is malformed or too long"),
-    {0},
-};
-
-static const struct body_field *objects_of(const struct request *request)
-{
-    return request->kind == MESSAGE_LIST_KEYS && request->list_keys.wants_summaries ? objects_body : NULL;
-}
-
-static const struct body_field *parts_of(const struct request *request)
-{
-    return (request->kind == MESSAGE_LIST_KEYS && request->list_keys.parts != 0) || objects_of(request) ? parts_body
-                                                                                                        : NULL;
-}
 
 static const struct request_kind *kind_of(uint64_t number)
 {
@@ -415,11 +305,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
 {
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
-    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
-                                has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
-                                body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
-                                has_open_flag(request) + body_field_count(hold_of(request)) + shows_map(request) +
-                                body_field_count(handoff_of(request)) + has_bounds(request) + names_run(request));
+    const uint32_t body_count = body_field_count(kind->body, request);
+    field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_count);
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -428,27 +315,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     field_put_bin(writer, request->key);
     field_put_bin_or_nil(writer, request->descriptor);
     field_put_size_or_nil(writer, request->payload.bytes);
-    body_put(writer, kind->body, request);
-    if (has_tail(request))
-        put_tail(writer, request);
-    body_put(writer, parts_of(request), request);
-    body_put(writer, objects_of(request), request);
-    if (has_corrupt_flag(request))
-        field_put_bool(writer, request->put_data.replaces_corrupt);
-    if (has_quota_flag(request))
-        field_put_bool(writer, request->may_exceed_quota);
-    if (has_due(request))
-        field_put_number(writer, request->due_ms);
-    if (has_open_flag(request))
-        field_put_bool(writer, request->claim.is_open);
-    body_put(writer, hold_of(request), request);
-    body_put(writer, handoff_of(request), request);
-    if (shows_map(request))
-        field_put_number(writer, request->map_serial);
-    if (has_bounds(request))
-        field_put_bin(writer, request->hello.bounds);
-    if (names_run(request))
-        field_put_number(writer, request->finalize.run);
+    body_put(writer, kind->body, body_count, request);
 }
 
 static void get_config_id(struct field_reader *reader, struct config_id *id)
@@ -479,30 +346,6 @@ void request_get(struct field_reader *reader, struct request *request)
         field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the descriptor is malformed or too long");
     request->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
     body_get(reader, kind->body, request);
-    get_tail(reader, request);
-    if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
-        body_get(reader, parts_body, request);
-    if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
-        body_get(reader, objects_body, request);
-    if (request->kind == MESSAGE_PUT_DATA && field_has_more(reader))
-        request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
-    if (needs_room(request) && field_has_more(reader))
-        request->may_exceed_quota = field_get_bool(reader, "`may exceed quota` is not a boolean");
-    if (may_be_due(request->kind) && field_has_more(reader))
-        request->due_ms = (uint32_t)field_get_number(reader, UINT32_MAX, "the deadline is not a 32-bit number");
-    if (request->kind == MESSAGE_CLAIM && field_has_more(reader))
-        request->claim.is_open = field_get_bool(reader, "`is open` is not a boolean");
-    if (field_has_more(reader))
-        body_get(reader, hold_body_of(request->kind), request);
-    if (field_has_more(reader))
-        body_get(reader, handoff_body_of(request->kind), request);
-    request->knows_maps = may_show_map(request) && field_has_more(reader);
-    if (request->knows_maps)
-        request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
-    if (request->kind == MESSAGE_HELLO && field_has_more(reader))
-        request->hello.bounds = field_get_bin(reader, 0, CLUSTER_ENCODED_BYTES_MAX, "the bounds are malformed");
-    if (request->kind == MESSAGE_FINALIZE && field_has_more(reader))
-        request->finalize = (struct finalize){true, field_get_number(reader, UINT64_MAX, "the run is not a number")};
     field_close_array(reader);
     const char *problem = reader->why ? NULL : request_problem(request);
     if (problem)

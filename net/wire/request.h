@@ -3,7 +3,7 @@
  *
  *     [kind, op, phase, shard, config id, key, descriptor or nil, payload bytes or nil, body ...]
  *
- * The body's fields are those of the kind, in the order of core/message.h. A kind of a later release must have the same
+ * The body's fields are those of the kind, in the table of request.c. A kind of a later release must have the same
  * head; its body is skipped, so that the host can answer UNSUPPORTED and read on.
  *
  * One function says what a valid request is, for both directions: an invalid one that we send is a bug (CHECK), one

@@ -41,6 +41,7 @@ static const struct {
 } requests[] = {
     {HELLO(.hello.wants_cluster = true), "t"},
     {HELLO(.hello.numbers = BYTES(2)), "f #2"},
+    {HELLO(.hello.bounds = BYTES(3)), "f"},
     {HELLO(.knows_maps = true), "f - 0"},
     {HELLO(.knows_maps = true, .map_serial = 5, .hello.bounds = BYTES(3)), "f - 5 #3"},
     {{.kind = MESSAGE_GET_TAG, KEY, .get_tag.fragment_bytes = 5}, "5"},
@@ -218,7 +219,10 @@ static void print_fields(char text[ROOM_BYTES], const msgpack_object_array *arra
             text_append(text, ROOM_BYTES, "\"%.*s\"", (int)field->via.str.size, field->via.str.ptr);
         } else {
             assert_true(field->type == MSGPACK_OBJECT_BOOLEAN || field->type == MSGPACK_OBJECT_NIL);
-            text_append(text, ROOM_BYTES, "%s", field->type == MSGPACK_OBJECT_NIL ? "-" : field->via.boolean ? "t" : "f");
+            text_append(text, ROOM_BYTES, "%s",
+                        field->type == MSGPACK_OBJECT_NIL ? "-"
+                        : field->via.boolean              ? "t"
+                                                          : "f");
         }
     }
 }
