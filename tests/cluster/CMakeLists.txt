@@ -226,6 +226,7 @@ cluster_more(upgrade_second long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(upgrade_third long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(wheel suite NO_SANITIZER)
 cluster_more(wheel long ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(workflow long)
 
 # s3/
 cluster_test(s3_access suite)

@@ -350,7 +350,7 @@ PAPER_CITED = re.compile(rf"[\[(](?:[^\[\]()]*;{GAP})?ARES,{GAP}([^\[\]();:]+)")
 PAGE_CITED = re.compile(rf'\b(docs/[\w/-]+\.md)(?:(?:,{GAP}|{GAP}\()"([^"]+)")?')
 NAME_CITED = re.compile(r"\b[DILS][1-9]\d?\b(?! cache)")
 # Citations that depend on one edition of the paper, or on notes outside the repository.
-NUMBER_CITED = re.compile(rf"\u00a7|\bARES,?{GAP}(?:sections?\b|\d)|\b(?!README|CHANGELOG)[A-Z]{{3,}}\.md\b|"
+NUMBER_CITED = re.compile(rf"\u00a7|\bARES,?{GAP}(?:sections?\b|\d)|\b(?!README|CHANGELOG|SECURITY)[A-Z]{{3,}}\.md\b|"
                           rf"\b(?:Alg\.|[Aa]lgorithm|[Tt]heorem|[Ff]igure|traps?){GAP}\d")
 
 

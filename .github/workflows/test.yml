@@ -1,0 +1,21 @@
+name: test
+on: [push, pull_request]
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      # Only the linters of this release fail a test.
+      image: debian:12
+      # Tests make their own network and mount namespaces, and leave orphans for an init to reap.
+      options: --privileged --init
+    steps:
+      - run: apt-get update -q && apt-get install -qy --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          # The test of upgrades builds the last release from the history.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run
