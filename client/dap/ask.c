@@ -438,12 +438,10 @@ static bool fails_without_room(const struct ask *ask)
 enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now_ns, struct request *request)
 {
     CHECK(ask->state == ASK_WAITING && voters_has(ask->due, member_index));
-    request->kind = ask_message_kind(ask->kind);
-    request->phase = ask->phase;
-    request->shard = ask->config->shard;
-    request->config = ask->config->id;
-    request->descriptor = (struct slice){0};
-    request->payload = (struct slice){0};
+    *request = (struct request){.kind = ask_message_kind(ask->kind),
+                                .phase = ask->phase,
+                                .shard = ask->config->shard,
+                                .config = ask->config->id};
     const enum areg_error error = fill_in(ask, member_index, request);
     if (error != AREG_OK)
         return error;

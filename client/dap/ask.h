@@ -362,7 +362,7 @@ enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *op
 
 /** A uniformly random member of this set, which must not be empty. */
 unsigned ask_draw(const struct ask *ask, struct voters members);
-/** Fill in kind, phase, configuration and body of the request that is due for a member, and mark it sent. */
+/** Make the request that is due for a member, without its operation and key, and mark it sent. */
 enum areg_error ask_request(struct ask *ask, unsigned member_index, uint64_t now_ns, struct request *request) MUST_USE;
 /** Handle a reply of this phase; an invalid one is ignored. Fails only with AREG_ENOMEM. */
 enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_index,

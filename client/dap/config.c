@@ -154,7 +154,6 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         break;
     case ASK_GREET:
         request->hello.wants_cluster = !question->trusts_cluster;
-        request->hello.numbers = (struct slice){0};
         break;
     case ASK_REGISTER:
         request->registration = question->registration;

@@ -97,15 +97,11 @@ bool confirm_next_send(struct client *client, struct client_send *send)
         if (!peer_is_reachable(client, item->view, (unsigned)member_index))
             continue;
         send->peer_index = item->view->peers[member_index];
-        send->request.kind = MESSAGE_CONFIRM;
-        send->request.op = 0;
-        send->request.phase = 0;
-        send->request.shard = item->view->config.shard;
-        send->request.config = item->view->config.id;
-        send->request.key = item->key;
-        send->request.descriptor = (struct slice){0};
-        send->request.payload = (struct slice){0};
-        send->request.confirm.tag = item->tag;
+        send->request = (struct request){.kind = MESSAGE_CONFIRM,
+                                         .shard = item->view->config.shard,
+                                         .config = item->view->config.id,
+                                         .key = item->key,
+                                         .confirm.tag = item->tag};
         return true;
     }
     return false;
