@@ -33,7 +33,8 @@ class Browsers(unittest.TestCase):
 
     def test_a_report_is_seen_and_its_tables_are_sorted(self):
         run = fake_runs.value_size(self.dir, repeats=2)
-        harness.must(harness.run([harness.program("areg-lab"), "report", run, "-o", str(self.dir / "report.html")]))
+        harness.must(harness.run([harness.program("areg-lab"), "report", run, "-o", str(self.dir / "report.html")],
+                                 seconds_max=SECONDS_MAX))
         text = (self.dir / "report.html").read_text(encoding="utf-8")
         # As if somebody had clicked twice on the head of the column of sizes: the largest comes first.
         clicks = """<script>
