@@ -65,12 +65,15 @@ static void read_member(struct sim *sim, struct audited_value *value, uint32_t n
 
 /*
  * If a change ends during `status`, early reports precede the value's move, and late ones follow the removal of its old
- * fragments. The disks never were in that state, so the present one counts, too.
+ * fragments. Likewise, a write may replace a damaged fragment before its host reports. The disks never were in the
+ * state of these reports, so the present one counts, too.
  */
-static void read_moved_values(struct audit *audit)
+static void read_changed_values(struct audit *audit)
 {
     for (struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++) {
-        if (value->sequence->base <= value->base || value->sequence->is_dropped)
+        const bool is_replaced = value->key_index != UINT32_MAX &&
+                                 tag_compare(audit->sim->keys[value->key_index].completed, value->version) > 0;
+        if ((value->sequence->base <= value->base && !is_replaced) || value->sequence->is_dropped)
             continue;
         const uint32_t number = value->sequence->numbers[value->sequence->base];
         for (unsigned i = 0; i < audit->sim->configs[number]->config.member_count; i++)
@@ -272,7 +275,7 @@ static struct audit_result check_status(struct audit *audit)
     const struct cluster_view *view = &audit->status.view;
     struct audit_result result = {.tolerance = MEMBER_COUNT_MAX};
     int largest = 0;
-    read_moved_values(audit);
+    read_changed_values(audit);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &sim->hosts[i].id);
         if (!host || !host->is_up || !host_set_has(&audit->reporters, i))
