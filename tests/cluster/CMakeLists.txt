@@ -87,7 +87,7 @@ cluster_more(rebalancer long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(reconfiguration suite BUSY NO_SANITIZER)
 cluster_test(reconfiguration_chain smoke BUSY LONG_WITH_SANITIZER SECURE suite)
 cluster_test(reconfiguration_crashes suite NO_SANITIZER)
-cluster_test(reconfiguration_size suite BUSY NO_SANITIZER)
+cluster_test(reconfiguration_size suite ALONE NO_SANITIZER)
 cluster_test(sharing suite NO_SANITIZER)
 
 # clients/
