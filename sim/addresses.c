@@ -72,7 +72,10 @@ bool addresses_need_setting(const struct sim *sim)
                      !voters_has(config->rotted, i))
                 voters_add(&usable, i);
         }
-        if (has_moved && sequence_is_live(sim, number) && code_spare_count(config->config.code, usable) < 0)
+        /* Beside hollow handoffs, a value may need every member. */
+        const bool may_be_hollow = code_hands_off(config->config.code) && losses_was_full(sim, 0);
+        if (has_moved && sequence_is_live(sim, number) &&
+            (may_be_hollow || code_spare_count(config->config.code, usable) < 0))
             return true;
     }
     return false;
