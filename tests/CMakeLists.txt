@@ -32,12 +32,12 @@ set(unit_tests_BUSY
 set(unit_tests_NO_SANITIZER
     reconfig.plan.advice sim.costs sim.latency sim.latency_reconfig sim.nemesis sim.plant sim.plant_reconfig
     sim.reconfigurer sim.restores)
-# In the suite, the sanitizers see the code of these in sim.campaign and in the scenarios.
+# In the suite, the sanitizers see the code of these in sim.campaign, in the scenarios, or in other tests of the store.
 set(unit_tests_LONG_WITH_SANITIZER
     client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale client.placement.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
     sim.backups sim.ceilings sim.instants sim.maps sim.rebuild sim.run sim.sessions sim.study
-    sim.tolerance sim.transactions sim.turns)
+    server.store.store_log sim.tolerance sim.transactions sim.turns)
 
 function(unit_test_options test result)
     set(options)
