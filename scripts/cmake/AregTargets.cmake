@@ -35,6 +35,7 @@ else()
 endif()
 
 option(AREG_CHECK_SLOW "Also assert invariants that take more than constant time" OFF)
+option(AREG_COVERAGE "Count the lines and branches that each test runs (clang)" OFF)
 option(AREG_FUZZ "Instrument for libFuzzer and build the fuzzers (clang)" OFF)
 set(AREG_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 
@@ -74,6 +75,14 @@ if(AREG_FUZZ)
     add_link_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# With %c, the counters are in a mapped file, so they survive kill -9. With %m, the processes of one program share it.
+set(AREG_PROFILES ${PROJECT_BINARY_DIR}/profiles)
+function(areg_count_coverage library)
+    set(generate -fprofile-instr-generate=${AREG_PROFILES}/other/%m%c.profraw)
+    target_compile_options(${library} PRIVATE ${generate} -fcoverage-mapping "SHELL:-mllvm -runtime-counter-relocation")
+    target_link_options(${library} INTERFACE -fprofile-instr-generate)
+endfunction()
+
 # areg_folder([PLANTED] [PROGRAM name] [SUBFOLDERS ...] [EXCEPT a.c ...] [LIBRARIES ...]): all C files of the current
 # folder as a static library; that of net/link is called areg_net_link.
 #   PROGRAM  main.c is left out of the library, and becomes this program in bin/.
@@ -102,6 +111,11 @@ function(areg_folder)
             target_link_libraries(${name}_planted PUBLIC ${library})
         endforeach()
     endif()
+    foreach(library ${name} ${name}_planted)
+        if(AREG_COVERAGE AND TARGET ${library} AND NOT folder MATCHES "^(sim|lab)")
+            areg_count_coverage(${library})
+        endif()
+    endforeach()
     if(ARG_PROGRAM)
         add_executable(${ARG_PROGRAM} main.c)
         set_target_properties(${ARG_PROGRAM} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin
