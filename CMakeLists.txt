@@ -15,10 +15,11 @@ set(AREG_FOLDERS
     codec
     net/wire net/link net/crypto net/socket net/server net/daemon
     client/dap client/engine client/runner client/map client/log client/txn client/call
-    client/port client/backup client/placement client/health client/lib
-    client/cli client/cli/commands client/s3
+    client/port client/backup client/lib client/cli client/cli/commands
+    reconfig/placement reconfig/health
     server/store server/dap server/replica server/tasks server/daemon
     reconfig/plan reconfig/run reconfig/cli reconfig/cli/commands
+    gateway
     sim/history sim sim/scenario
     lab)
 set(folders ${AREG_FOLDERS} tests)
@@ -28,7 +29,7 @@ if(PROJECT_IS_TOP_LEVEL)
 else()
     # Inside another project (FetchContent, add_subdirectory), only the library is built.
     list(FILTER folders INCLUDE REGEX "^(core|codec|net|client)")
-    list(FILTER folders EXCLUDE REGEX "^(net/server|net/daemon|client/placement|client/health|client/cli|client/s3)")
+    list(FILTER folders EXCLUDE REGEX "^(net/server|net/daemon|client/cli)")
 endif()
 foreach(folder ${folders})
     add_subdirectory(${folder})

@@ -1,7 +1,7 @@
 #include "codec/checksum.h"
 
 #include "codec/xxh3.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 
 #include <isa-l/crc.h>

@@ -7,7 +7,7 @@
 #ifndef CODEC_CHECKSUM_H
 #define CODEC_CHECKSUM_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 /** CRC32C of one fragment, at most INT_MAX bytes; 0 for an empty one. */
 uint32_t checksum_fragment(struct slice fragment);

@@ -1,8 +1,8 @@
 #include "codec/codec.h"
 
 #include "codec/tables.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 #include <isa-l/erasure_code.h>
 #include <stdlib.h>

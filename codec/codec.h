@@ -13,10 +13,10 @@
 #ifndef CODEC_CODEC_H
 #define CODEC_CODEC_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
+#include "core/cluster/quorum.h"
 #include "core/limits.h"
-#include "core/quorum.h"
 
 struct codec;
 

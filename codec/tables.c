@@ -1,6 +1,6 @@
 #include "codec/tables.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <isa-l/erasure_code.h>
 #include <stdlib.h>

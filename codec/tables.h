@@ -11,8 +11,8 @@
 #ifndef CODEC_TABLES_H
 #define CODEC_TABLES_H
 
+#include "core/cluster/quorum.h"
 #include "core/limits.h"
-#include "core/quorum.h"
 
 struct tables;
 

@@ -8,7 +8,7 @@
 #ifndef CODEC_XXH3_H
 #define CODEC_XXH3_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 /** The hash of all pieces in order. */
 uint64_t xxh3_plain(const struct slice *pieces, unsigned piece_count);

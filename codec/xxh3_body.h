@@ -5,8 +5,8 @@
 #ifndef CODEC_XXH3_BODY_H
 #define CODEC_XXH3_BODY_H
 
-#include "core/buffer.h"
-#include "core/check.h"
+#include "core/base/buffer.h"
+#include "core/base/check.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

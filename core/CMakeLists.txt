@@ -1,2 +1,2 @@
 pkg_check_modules(AREG_SODIUM REQUIRED IMPORTED_TARGET libsodium)
-areg_folder(SUBFOLDERS codes LIBRARIES PkgConfig::AREG_SODIUM)
+areg_folder(SUBFOLDERS base cluster cluster/codes register LIBRARIES PkgConfig::AREG_SODIUM)

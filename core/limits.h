@@ -43,7 +43,7 @@ enum {
     /* Handles whose last write a decided register remembers. With more at once, a write may end with AREG_EMAYBE. */
     LINEAGE_WRITER_COUNT_MAX = 32,
 
-    /* A key in its sorted form (core/key.h) and 4 bytes of a slot stay below LMDB's key limit of 511 bytes. */
+    /* A key in its sorted form (core/register/key.h) and 4 bytes of a slot stay below LMDB's key limit of 511 bytes. */
     KEY_SORT_RAW_BYTES_MAX = 463,
     KEY_SORT_PREFIX_BYTES = 448,
     KEY_SORT_BYTES_MAX = 464,

@@ -10,14 +10,14 @@
 #ifndef CORE_MESSAGE_H
 #define CORE_MESSAGE_H
 
-#include "core/access.h"
-#include "core/buffer.h"
-#include "core/config.h"
-#include "core/digest.h"
+#include "core/base/buffer.h"
+#include "core/base/digest.h"
+#include "core/cluster/access.h"
+#include "core/cluster/config.h"
+#include "core/cluster/quorum.h"
 #include "core/limits.h"
-#include "core/lineage.h"
-#include "core/quorum.h"
-#include "core/tag.h"
+#include "core/register/lineage.h"
+#include "core/register/tag.h"
 
 /* Every connection begins in version 1. Version 2 has the same messages, and adds a line (net/wire/line.h) to packets.
  */
@@ -30,7 +30,7 @@ enum message_kind {
     MESSAGE_GET_DATA = 3,  /* the list of tags, optionally with one fragment. FETCH is one with WANT_TAG */
     MESSAGE_PUT_DATA = 4,  /* store this fragment */
     MESSAGE_CONFIRM = 5,   /* an operation of this tag has completed; no reply */
-    MESSAGE_LIST_KEYS = 6, /* one page of keys, in the order of core/key.h */
+    MESSAGE_LIST_KEYS = 6, /* one page of keys, in the order of core/register/key.h */
     MESSAGE_STATUS = 7,    /* the host's counters */
     /* Messages about configurations (reconfig/). */
     MESSAGE_READ_CONFIG = 8,  /* `next`, without any register [read-config] */
@@ -41,8 +41,9 @@ enum message_kind {
     MESSAGE_FINALIZE = 13,    /* `config`, encoded in `descriptor`, is finalized */
     MESSAGE_HINT = 14,        /* the latest finalized configuration of the shard, in `next`; `config` is ignored */
     MESSAGE_ADOPT = 15,       /* copy the host's own fragment of this entry from the predecessor of `config` */
-    MESSAGE_TRANSFER = 16,    /* move parts of the shard into `config`, and report progress; payload: core/rescue.h */
-    MESSAGE_REGISTER = 17,    /* record a member's incarnation, before that member serves `config` */
+    MESSAGE_TRANSFER =
+        16, /* move parts of the shard into `config`, and report progress; payload: core/cluster/rescue.h */
+    MESSAGE_REGISTER = 17, /* record a member's incarnation, before that member serves `config` */
     /* Only in decided configurations. */
     MESSAGE_CLAIM = 18, /* promise to refuse smaller tags; the reply is that of a GET_DATA without a fragment */
     /* Only on sealed connections. */
@@ -61,8 +62,8 @@ enum message_kind {
     MESSAGE_READ_MAP = 26,  /* the host's copy of the map, in the reply's payload, if it is later than `map_serial` */
     MESSAGE_WRITE_MAP = 27, /* store the map in the payload; OK: the host's copy is this map or a later one */
     /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
-    MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
-    /* As the two for the map, with the cluster's settings (core/cluster_settings.h). */
+    MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/register/watch_page.h) */
+    /* As the two for the map, with the cluster's settings (core/cluster/cluster_settings.h). */
     MESSAGE_READ_SETTINGS = 29,
     MESSAGE_WRITE_SETTINGS = 30, /* its digest is in `write_map` */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
@@ -120,7 +121,7 @@ enum handoff_cause {
     HANDOFF_OF_MOVE = 2,       /* beyond the quota, they are stored hollow */
 };
 
-/** The handoffs in a PUT_DATA (core/handoffs.h). The other fields count only if there are positions. */
+/** The handoffs in a PUT_DATA (core/cluster/handoffs.h). The other fields count only if there are positions. */
 struct put_handoffs {
     struct voters positions;
     uint32_t checksum; /* handoffs_checksum() of their fragments */
@@ -257,7 +258,7 @@ struct settle {
     uint32_t value_bytes;  /* and its size */
 };
 
-/** The payload is empty, or an encoded list of changes (core/allow.h). */
+/** The payload is empty, or an encoded list of changes (core/cluster/allow.h). */
 struct allow {
     uint8_t known[DIGEST_BYTES]; /* of the list that the sender has; zeroes: none */
 };
@@ -406,7 +407,7 @@ struct hello_reply {
     bool knows_watch;       /* travels only with `knows_maps` */
     uint8_t moving_percent; /* likewise; see copies_moving_percent(). 0 from releases before 0.4.0 */
     uint64_t settings_serial; /* likewise; of its copy of the cluster's settings, or 0 */
-    /* The payload is the cluster map (core/cluster.h), if it was wanted. */
+    /* The payload is the cluster map (core/cluster/cluster.h), if it was wanted. */
 };
 
 struct tag_reply {
@@ -432,7 +433,7 @@ struct data_reply {
 struct keys_reply {
     bool has_more;
     bool has_gap; /* LIST_KEYS: the page lacks a key, because that part of a corrupt record is unreadable */
-    /* The payload is the page (core/key_page.h). */
+    /* The payload is the page (core/register/key_page.h). */
 };
 
 /** PREPARE and ACCEPT. A member that has a successor shows it in `next`, which is then the decision. */
@@ -469,7 +470,7 @@ struct allow_reply {
     bool is_fresh; /* the host has just compared its list with a majority; otherwise it ignores changes */
 };
 
-/** The payload has the hints (core/watch_page.h). */
+/** The payload has the hints (core/register/watch_page.h). */
 struct watch_reply {
     struct slice cursor; /* for the next request */
     bool is_restarted;   /* the request's cursor was empty, unknown or overrun: the host lists everything again */

@@ -44,7 +44,7 @@ log=$work/build.log
 rm -rf "$work"
 mkdir -p "$tree"
 tar -c --exclude __pycache__ CMakeLists.txt CHANGELOG.md README.md LICENSE \
-    client codec configs core docs include lab net python reconfig scripts server sim tests | tar -x -C "$tree"
+    client codec configs core docs gateway include lab net python reconfig scripts server sim tests | tar -x -C "$tree"
 cp -r scripts/package/debian "$tree"
 packager=$(sed -n 's/^Maintainer: //p' scripts/package/debian/control)
 [[ -z ${DEBEMAIL-} ]] || packager="${DEBFULLNAME:-$DEBEMAIL} <$DEBEMAIL>"

@@ -1,6 +1,6 @@
 #include "sim/acceptances.h"
 
-#include "core/handoffs.h"
+#include "core/cluster/handoffs.h"
 
 struct accepted_tag accepted_tag_of(const struct entry *entry, struct voters handoffs)
 {

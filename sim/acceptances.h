@@ -5,7 +5,7 @@
 #ifndef SIM_ACCEPTANCES_H
 #define SIM_ACCEPTANCES_H
 
-#include "core/code.h"
+#include "core/cluster/code.h"
 #include "core/message.h"
 
 /** What one member has stored of a tag. */

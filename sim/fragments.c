@@ -1,6 +1,6 @@
 #include "sim/fragments.h"
 
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "sim/inside.h"
 
 static void add_fragment(struct held_tag *held, struct store_txn *txn, const struct stored_entry *fragment,

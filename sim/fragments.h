@@ -2,8 +2,8 @@
 #ifndef SIM_FRAGMENTS_H
 #define SIM_FRAGMENTS_H
 
+#include "core/cluster/quorum.h"
 #include "core/message.h"
-#include "core/quorum.h"
 
 struct sim;
 

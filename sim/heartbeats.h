@@ -9,7 +9,7 @@
 #ifndef SIM_HEARTBEATS_H
 #define SIM_HEARTBEATS_H
 
-#include "core/map.h"
+#include "core/cluster/map.h"
 #include "server/replica/heartbeat.h"
 
 struct sim_caller;

@@ -4,7 +4,7 @@
 #ifndef SIM_INVARIANTS_H
 #define SIM_INVARIANTS_H
 
-#include "core/quorum.h"
+#include "core/cluster/quorum.h"
 #include "server/store/store.h"
 #include "sim/acceptances.h"
 #include "sim/subjects/decisions.h"

@@ -1,7 +1,7 @@
 /*
  * One run: the phase with faults, the liveness phase, and the final checks.
  */
-#include "core/compaction.h"
+#include "core/cluster/compaction.h"
 #include "server/replica/keep.h"
 #include "sim/inside.h"
 

@@ -3,7 +3,7 @@
  * "What is checked"). No engine is consulted. A configuration is a successor once a host has committed it as one,
  * decided once a quorum has accepted it, and finalized once a host has recorded that.
  */
-#include "core/compaction.h"
+#include "core/cluster/compaction.h"
 #include "server/replica/registration.h"
 #include "sim/inside.h"
 #include "sim/study/layout.h"

@@ -4,8 +4,8 @@
 #ifndef SIM_SEQUENCE_H
 #define SIM_SEQUENCE_H
 
-#include "core/map.h"
-#include "core/quorum.h"
+#include "core/cluster/map.h"
+#include "core/cluster/quorum.h"
 #include "server/store/store.h"
 
 struct config_shadow;

@@ -6,7 +6,7 @@
 
 #include "codec/checksum.h"
 #include "codec/codec.h"
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
 #include <stdlib.h>
 #include <string.h>

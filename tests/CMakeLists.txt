@@ -2,10 +2,10 @@
 add_subdirectory(bench)
 
 # The S3 gateway with its planted bugs, for tests/cluster.
-file(GLOB_RECURSE s3_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/s3/*.c)
+file(GLOB_RECURSE s3_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/gateway/*.c)
 add_executable(areg-s3-planted programs/s3_plant.c ${s3_sources})
 target_compile_definitions(areg-s3-planted PRIVATE AREG_S3_PLANTED)
-target_link_libraries(areg-s3-planted PRIVATE areg_client_s3)
+target_link_libraries(areg-s3-planted PRIVATE areg_gateway)
 
 if(NOT BUILD_TESTING)
     set_target_properties(areg-s3-planted PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -34,7 +34,7 @@ set(unit_tests_NO_SANITIZER
     sim.reconfigurer sim.restores)
 # In the suite, the sanitizers see the code of these in sim.campaign, in the scenarios, or in other tests of the store.
 set(unit_tests_LONG_WITH_SANITIZER
-    client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale client.placement.placement server.dap.properties
+    client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale reconfig.placement.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
     sim.backups sim.ceilings sim.instants sim.maps sim.rebuild sim.run sim.sessions sim.study
     server.store.store_log sim.tolerance sim.transactions sim.turns)

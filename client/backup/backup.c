@@ -4,12 +4,12 @@
 #include "client/call/object/stored.h"
 #include "client/engine/locate.h"
 #include "client/engine/salvage.h"
-#include "core/check.h"
-#include "core/journal_key.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/register/journal_key.h"
+#include "core/register/key.h"
 #include "core/text/append.h"
-#include "core/time_units.h"
 
 #include <stdarg.h>
 #include <stdio.h>

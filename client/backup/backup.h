@@ -15,7 +15,7 @@
 #include "client/backup/format.h"
 #include "client/engine/floor.h"
 #include "client/port/port.h"
-#include "core/shard_table.h"
+#include "core/cluster/shard_table.h"
 
 struct snapshot;
 

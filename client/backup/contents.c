@@ -4,7 +4,7 @@
 #include "client/backup/setup.h"
 #include "client/call/coordination/stored.h"
 #include "client/call/object/stored.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "core/text/append.h"
 
 #include <inttypes.h>

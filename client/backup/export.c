@@ -14,11 +14,11 @@
 #include "client/backup/restore_state.h"
 #include "client/backup/setup.h"
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "client/backup/export_log.h"
 
 #include "codec/checksum.h"
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
  */
 #include "client/backup/export_log.h"
 
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "client/backup/export.h"
 
 #include "client/map/job.h"
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

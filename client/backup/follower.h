@@ -9,7 +9,7 @@
 
 #include "client/backup/backup.h"
 #include "client/port/direct.h"
-#include "core/watch_page.h"
+#include "core/register/watch_page.h"
 
 /** Takes a hint of the kind WATCH_HINT_KEY. Hints may be repeated. False after a failure. */
 typedef bool follower_hint_fn(const struct watch_hint *hint, void *arg);

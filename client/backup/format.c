@@ -1,9 +1,9 @@
 #include "client/backup/format.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/config.h"
-#include "core/lineage.h"
+#include "core/base/check.h"
+#include "core/cluster/config.h"
+#include "core/register/lineage.h"
 #include "net/wire/field.h"
 
 #include <string.h>

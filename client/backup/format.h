@@ -5,11 +5,11 @@
 #ifndef CLIENT_BACKUP_FORMAT_H
 #define CLIENT_BACKUP_FORMAT_H
 
-#include "core/bytes.h"
-#include "core/code.h"
+#include "core/base/bytes.h"
+#include "core/cluster/code.h"
+#include "core/cluster/pool_kind.h"
 #include "core/limits.h"
-#include "core/pool_kind.h"
-#include "core/tag.h"
+#include "core/register/tag.h"
 
 enum {
     EXPORT_VERSION = 1,

@@ -1,7 +1,7 @@
 #include "client/backup/holes.h"
 
-#include "core/array.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
 #include "core/text/append.h"
 #include "core/text/escape.h"
 

@@ -18,9 +18,9 @@
 
 #include "client/backup/contents.h"
 #include "client/backup/procedures.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>

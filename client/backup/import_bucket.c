@@ -4,9 +4,9 @@
  */
 #include "client/backup/import.h"
 
-#include "core/bytes.h"
-#include "core/envelope.h"
-#include "core/key.h"
+#include "core/base/bytes.h"
+#include "core/register/envelope.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 

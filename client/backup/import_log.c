@@ -13,11 +13,11 @@
 #include "client/backup/import.h"
 
 #include "client/log/machine.h"
-#include "core/envelope.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/envelope.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>

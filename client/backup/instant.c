@@ -14,13 +14,13 @@
 
 #include "client/backup/follower.h"
 #include "client/backup/logs.h"
-#include "core/array.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 #include "core/text/append.h"
-#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "client/backup/journal.h"
 
 #include "client/backup/listing.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,7 +61,7 @@ static bool choose_prefix(struct journal *journal, const struct backup *backup, 
     return is_found;
 }
 
-/* The position of the handle that has made this w (core/tag.h); `writer_count` if it has none. */
+/* The position of the handle that has made this w (core/register/tag.h); `writer_count` if it has none. */
 static unsigned find_writer(const struct journal *journal, uint64_t w)
 {
     unsigned at = 0;

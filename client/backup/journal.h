@@ -11,7 +11,7 @@
 #define CLIENT_BACKUP_JOURNAL_H
 
 #include "client/backup/writes.h"
-#include "core/journal_key.h"
+#include "core/register/journal_key.h"
 
 #define JOURNAL_COMPLETE UINT64_MAX
 

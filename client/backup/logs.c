@@ -4,11 +4,11 @@
 #include "client/log/keys.h"
 #include "client/log/log.h"
 #include "codec/checksum.h"
-#include "core/array.h"
-#include "core/envelope.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
+#include "core/register/envelope.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -21,7 +21,8 @@ struct inner {
 };
 
 bool is_log_name(struct slice key);
-/** Whether the inner registers of this log follow its head in a listing. Longer keys sort by a digest (core/key.h). */
+/** Whether the inner registers of this log follow its head in a listing. Longer keys sort by a digest
+ * (core/register/key.h). */
 bool is_short_log_name(struct slice name);
 /** Whether `key` begins with `name` and a zero byte. */
 bool is_below_name(struct slice key, struct slice name);

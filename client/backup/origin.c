@@ -1,8 +1,8 @@
 #include "client/backup/origin.h"
 
 #include "client/port/direct.h"
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 #include "client/backup/reader.h"
 
 #include "codec/checksum.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>

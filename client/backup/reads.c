@@ -1,9 +1,9 @@
 #include "client/backup/reads.h"
 
 #include "client/backup/logs.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 /* Reads that have timed out are repeated together up to so many bytes, since their size may have been the cause. */
 enum { REPEATED_BYTES_MAX = 1 << 20 };

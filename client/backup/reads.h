@@ -6,7 +6,7 @@
 #define CLIENT_BACKUP_READS_H
 
 #include "client/backup/reader.h"
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
 /** What the earlier export has about a register. */
 struct earlier {

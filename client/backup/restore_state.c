@@ -2,8 +2,8 @@
 
 #include "client/backup/journal.h"
 #include "client/port/settings_register.h"
-#include "core/map_pools.h"
-#include "core/time_units.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
 
 #include <stdio.h>
 #include <stdlib.h>

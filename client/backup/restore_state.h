@@ -6,7 +6,7 @@
 #define CLIENT_BACKUP_RESTORE_STATE_H
 
 #include "client/backup/backup.h"
-#include "core/cluster_settings.h"
+#include "core/cluster/cluster_settings.h"
 
 struct restore_state {
     bool is_open;         /* a restore, or an import of whole pools, is unfinished */

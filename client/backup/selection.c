@@ -1,8 +1,8 @@
 #include "client/backup/selection.h"
 
 #include "client/backup/logs.h"
-#include "core/envelope.h"
-#include "core/key.h"
+#include "core/register/envelope.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 
 #include "client/backup/backup.h"
 #include "client/call/object/stored.h"
-#include "core/bucket_record.h"
+#include "core/register/bucket_record.h"
 
 /** As in struct areg_import_options; all is borrowed. Zeroed: the whole file. */
 struct selection_request {

@@ -3,9 +3,9 @@
 #include "client/backup/restore_state.h"
 #include "client/engine/locate.h"
 #include "client/port/direct.h"
-#include "core/check.h"
-#include "core/map_pools.h"
-#include "core/time_units.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
 #include "net/wire/field.h"
 
 #include <string.h>

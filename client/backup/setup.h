@@ -5,8 +5,8 @@
 #define CLIENT_BACKUP_SETUP_H
 
 #include "client/backup/backup.h"
-#include "core/allow.h"
-#include "core/cluster_settings.h"
+#include "core/cluster/allow.h"
+#include "core/cluster/cluster_settings.h"
 
 struct cluster_setup {
     unsigned pool_count;

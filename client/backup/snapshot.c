@@ -1,10 +1,10 @@
 #include "client/backup/snapshot.h"
 
 #include "codec/checksum.h"
-#include "core/array.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

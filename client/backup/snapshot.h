@@ -44,7 +44,7 @@ struct snapshot {
     struct spool *spool;
     uint64_t spool_bytes;
     uint64_t stale_bytes;       /* of these: values that were replaced */
-    struct snapshot_key **keys; /* in the order of core/key.h after snapshot_sort() */
+    struct snapshot_key **keys; /* in the order of core/register/key.h after snapshot_sort() */
     size_t count;
     size_t room;
     struct snapshot_key **buckets;

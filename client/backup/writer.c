@@ -1,7 +1,7 @@
 #include "client/backup/writer.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

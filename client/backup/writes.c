@@ -2,10 +2,10 @@
 
 #include "client/backup/logs.h"
 #include "client/call/object/stored.h"
-#include "core/envelope.h"
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/envelope.h"
 
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
 #define CLIENT_BACKUP_WRITES_H
 
 #include "client/backup/reads.h"
-#include "core/pace.h"
+#include "core/base/pace.h"
 
 enum write_rule {
     WRITE_ALWAYS,

@@ -1,10 +1,10 @@
 #include "client/call/cache.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

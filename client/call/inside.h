@@ -5,8 +5,8 @@
 #define CLIENT_CALL_INSIDE_H
 
 #include "client/call/machine.h"
-#include "core/check.h"
-#include "core/time_units.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 
 static inline uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
 {
@@ -167,7 +167,7 @@ void key_merge_open(struct machine *machine, const struct object_listing *listin
 /** The next key, lent until key_merge_resume(). NULL: none is at hand. */
 const struct listed_key *key_merge_head(const struct machine *machine);
 void key_merge_pop(struct machine *machine);
-/** Drop all keys up to the end of a directory (core/summary.h). */
+/** Drop all keys up to the end of a directory (core/register/summary.h). */
 void key_merge_skip(struct machine *machine, struct slice last);
 bool key_merge_has_ended(const struct machine *machine);
 void key_merge_resume(struct machine *machine);

@@ -1,8 +1,8 @@
 #include "client/call/kinds.h"
 
 #include "client/call/object/hold.h"
-#include "core/key.h"
-#include "core/lineage.h"
+#include "core/register/key.h"
+#include "core/register/lineage.h"
 
 #include <string.h>
 

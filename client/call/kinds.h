@@ -4,7 +4,7 @@
 #ifndef CLIENT_CALL_KINDS_H
 #define CLIENT_CALL_KINDS_H
 
-#include "core/pool_kind.h"
+#include "core/cluster/pool_kind.h"
 
 #include <areg.h>
 

@@ -3,10 +3,10 @@
  */
 #include "client/call/inside.h"
 
-#include "client/call/coordination/transaction.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "client/call/coordination/transaction_state.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 

@@ -20,7 +20,7 @@
 #include "client/call/coordination/stored.h"
 #include "client/call/kinds.h"
 #include "client/runner/runner.h"
-#include "core/random.h"
+#include "core/base/random.h"
 
 #include <areg.h>
 #include <stdatomic.h>

@@ -1,9 +1,9 @@
 #include "client/call/session.h"
 
-#include "core/bytes.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/bytes.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
  */
 #include "client/call/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 enum {
     /* Backoff is cheaper than holds, so a call asks only after so many losses, which have lasted so long. */

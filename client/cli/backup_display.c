@@ -1,11 +1,11 @@
 #include "client/cli/backup_display.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 
 #include <inttypes.h>
 #include <signal.h>

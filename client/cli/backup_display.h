@@ -5,7 +5,7 @@
 #define CLIENT_CLI_BACKUP_DISPLAY_H
 
 #include "client/cli/program.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "core/text/json_writer.h"
 
 enum { BACKUP_SUMMARY_BYTES = 1024 + KEY_TEXT_BYTES };

@@ -1,8 +1,8 @@
 #include "client/cli/backup_folder.h"
 
-#include "core/array.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
 #include "core/cli/file.h"
-#include "core/minmax.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "client/cli/backup_guard.h"
 
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
 

@@ -1,7 +1,7 @@
 #include "client/cli/backup_metrics.h"
 
 #include "core/cli/file.h"
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <limits.h>

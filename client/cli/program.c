@@ -1,7 +1,7 @@
 #include "client/cli/program.h"
 
 #include "client/cli/cluster_choice.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/environment.h"
 #include "core/cli/standard_fds.h"
 #include "core/os/clock.h"

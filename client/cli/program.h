@@ -9,8 +9,8 @@
 #define CLIENT_CLI_PROGRAM_H
 
 #include "client/cli/hint.h"
+#include "core/base/exit_code.h"
 #include "core/cli/command_line.h"
-#include "core/exit_code.h"
 
 #include <areg.h>
 

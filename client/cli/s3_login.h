@@ -5,7 +5,7 @@
 #ifndef CLIENT_CLI_S3_LOGIN_H
 #define CLIENT_CLI_S3_LOGIN_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/text/why.h"
 
 #include <stdio.h>
@@ -21,7 +21,7 @@ struct s3_keys {
 };
 
 /**
- * Create the file of users (client/s3/users.h) with the user `name`, who gets new keys, and may create and write all
+ * Create the file of users (gateway/users.h) with the user `name`, who gets new keys, and may create and write all
  * buckets. Errors are those of secret_file_create().
  */
 enum areg_error s3_create_users(const char *path, const char *name, struct s3_keys *keys,

@@ -4,9 +4,9 @@
 #include "client/dap/handoff.h"
 #include "client/dap/list.h"
 #include "client/dap/room.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>

@@ -13,10 +13,10 @@
 #define CLIENT_DAP_ASK_H
 
 #include "codec/codec.h"
-#include "core/handoffs.h"
+#include "core/base/random.h"
+#include "core/cluster/handoffs.h"
+#include "core/cluster/quorum.h"
 #include "core/message.h"
-#include "core/quorum.h"
-#include "core/random.h"
 
 enum ask_kind {
     ASK_GET_TAG,

@@ -1,10 +1,10 @@
 #include "client/dap/config.h"
 
 #include "client/dap/excuse.h"
-#include "core/check.h"
-#include "core/digest.h"
-#include "core/map.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/digest.h"
+#include "core/base/minmax.h"
+#include "core/cluster/map.h"
 #include "core/plant.h"
 
 #include <string.h>

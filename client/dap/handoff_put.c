@@ -2,7 +2,7 @@
 #include "client/dap/handoff.h"
 
 #include "client/dap/list.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 /* After its quorum, a put-data waits for the other members so many times as long as the quorum has taken. */

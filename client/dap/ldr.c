@@ -22,7 +22,7 @@
 #include "client/dap/list.h"
 #include "client/dap/location.h"
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/plant.h"
 
 /* ---------------------------------------------------------------- directories and replicas */

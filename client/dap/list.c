@@ -5,12 +5,12 @@
 #include "client/dap/excuse.h"
 #include "client/dap/handoff.h"
 #include "codec/checksum.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/key_page.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
+#include "core/register/key.h"
+#include "core/register/key_page.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "client/dap/location.h"
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 
 enum areg_error location_encode(struct voters replicas, struct slice *location)
 {

@@ -2,10 +2,10 @@
 #ifndef CLIENT_DAP_LOCATION_H
 #define CLIENT_DAP_LOCATION_H
 
-#include "core/buffer.h"
-#include "core/code.h"
-#include "core/error.h"
-#include "core/quorum.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
+#include "core/cluster/code.h"
+#include "core/cluster/quorum.h"
 
 /** What a directory keeps as the "fragment" of a value: a bit for each replica that has it, little-endian. */
 enum { LOCATION_BYTES = 4 };

@@ -1,6 +1,6 @@
 #include "client/dap/room.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 /* How often a get-tag that waits for room asks the full members again. */
 #define FULL_AGAIN_NS UINT64_C(250000000)

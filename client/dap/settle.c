@@ -4,7 +4,7 @@
  */
 #include "client/dap/ask.h"
 
-#include "core/backoff.h"
+#include "core/base/backoff.h"
 
 /* A worker needs several rounds and a commit, and may move the value twice. */
 enum { SETTLE_ROUND_COUNT = 8 };

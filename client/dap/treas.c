@@ -16,7 +16,7 @@
  * ABD uses this half too, with k = 1: the quorum is a majority, one intact copy decodes, and each member reports all
  * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
  * have completed if maybe(t) and the members that have not replied together form a write quorum. If the code has
- * handoffs, these members must also cover all positions (core/handoffs.h).
+ * handoffs, these members must also cover all positions (core/cluster/handoffs.h).
  */
 #include "client/dap/excuse.h"
 #include "client/dap/handoff.h"
@@ -24,7 +24,7 @@
 #include "client/dap/room.h"
 #include "codec/checksum.h"
 #include "core/ablation.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/plant.h"
 
 /* ---------------------------------------------------------------- beginning and requests */

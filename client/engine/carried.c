@@ -4,7 +4,7 @@
  */
 #include "client/engine/engine.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

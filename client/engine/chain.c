@@ -5,8 +5,8 @@
  */
 #include "client/engine/engine.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 
 static bool share_chain(const struct operation *a, const struct operation *b)
 {

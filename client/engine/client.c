@@ -7,10 +7,10 @@
 #include "client/engine/moved.h"
 #include "client/engine/slots.h"
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -14,14 +14,14 @@
 #ifndef CLIENT_ENGINE_CLIENT_H
 #define CLIENT_ENGINE_CLIENT_H
 
-#include "core/attributes.h"
-#include "core/cluster.h"
-#include "core/key_page.h"
-#include "core/map.h"
+#include "core/cluster/cluster.h"
+#include "core/cluster/map.h"
+#include "core/cluster/quorum.h"
+#include "core/cluster/rescue.h"
 #include "core/message.h"
-#include "core/quorum.h"
-#include "core/rescue.h"
-#include "core/summary.h"
+#include "core/register/attributes.h"
+#include "core/register/key_page.h"
+#include "core/register/summary.h"
 
 #define NO_OBJECT_POOL_TEXT                                                                                            \
     "objects need an object pool; choose one by its name, or make one as an admin: areg-reconfig pool create NAME "    \
@@ -130,7 +130,7 @@ struct client_access {
     struct slice summary;         /* PUT of an object: copied */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
-    bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/floor.h) */
+    bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/cluster/floor.h) */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     enum pool_kind least_pool;    /* AREG_EINVAL if the key's pool is of a lower kind; at most POOL_TRANSACTIONAL */
     uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
@@ -228,7 +228,8 @@ struct client_op {
      */
     uint64_t stall_ns;
     /* An operation that is routed by its key, and FIND_POOL, give AREG_EINVAL in the other kind of pool. */
-    bool is_of_object;   /* LIST: with summaries, and with marks on the keys that need a read (core/key_page.h) */
+    bool
+        is_of_object; /* LIST: with summaries, and with marks on the keys that need a read (core/register/key_page.h) */
     bool takes_any_pool; /* FIND_POOL */
     void *context;       /* the driver's own; comes back with the outcome */
     struct client_access access;
@@ -394,7 +395,7 @@ struct client_done {
     bool has_heard_all;
     struct voters members; /* those that list it. LIST for a mender: those whose pages are the pieces */
     /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
-    struct slice page; /* of core/key_page.h; the driver takes over the reference */
+    struct slice page; /* of core/register/key_page.h; the driver takes over the reference */
     bool has_more;
     struct slice more_after; /* ask for the next page after this key; the driver takes over the reference */
     /*

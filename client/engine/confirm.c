@@ -5,7 +5,7 @@
  */
 #include "client/engine/engine.h"
 #include "core/ablation.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 static struct confirmation *item_at(const struct confirmations *confirmations, uint32_t index)
 {

@@ -18,12 +18,12 @@
 #include "client/engine/found.h"
 #include "client/engine/key_holds.h"
 #include "codec/checksum.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <string.h>

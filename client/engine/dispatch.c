@@ -7,10 +7,10 @@
 
 #include "client/engine/key_holds.h"
 #include "core/ablation.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/plant.h"
-#include "core/time_units.h"
 
 #include <stdio.h>
 

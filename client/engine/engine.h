@@ -41,10 +41,10 @@
 #include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
-#include "core/hedge.h"
-#include "core/random.h"
-#include "core/shard_table.h"
-#include "core/timer_heap.h"
+#include "core/base/hedge.h"
+#include "core/base/random.h"
+#include "core/base/timer_heap.h"
+#include "core/cluster/shard_table.h"
 
 /* ---------------------------------------------------------------- peers */
 
@@ -431,7 +431,7 @@ enum { CHAIN_BUCKET_COUNT = 4096 };
  */
 enum { ALL_ASKED_INTERVAL = 32 };
 
-/* When a reply to a move counts as late. For other operations see core/hedge.h. */
+/* When a reply to a move counts as late. For other operations see core/base/hedge.h. */
 #define HEDGE_NS_MOVE UINT64_C(2000000000)
 #define ROUND_TRIP_NS_FIRST UINT64_C(2500000)
 /* Initial transfer time per KiB of payload (100 MB/s), and the smallest payload that updates the estimate. */

@@ -6,9 +6,9 @@
 
 #include "client/engine/listing.h"
 #include "client/engine/reconfiguration.h"
-#include "core/floor.h"
-#include "core/journal_key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
+#include "core/register/journal_key.h"
 
 /*
  * The most that a change follows a tombstone, far below the gap of an import. A wrong base or a write over a lost

@@ -1,4 +1,4 @@
-/* What a client has seen of the floors of a pool (core/floor.h). */
+/* What a client has seen of the floors of a pool (core/cluster/floor.h). */
 #ifndef CLIENT_ENGINE_FLOOR_H
 #define CLIENT_ENGINE_FLOOR_H
 

@@ -1,8 +1,8 @@
 #include "client/engine/follow_up.h"
 
 #include "client/engine/found.h"
-#include "core/key.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "client/engine/found.h"
 
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
 
 #include <string.h>

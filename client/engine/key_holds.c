@@ -1,8 +1,8 @@
 #include "client/engine/key_holds.h"
 
-#include "core/array.h"
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 
 #include <stdlib.h>
 

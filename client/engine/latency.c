@@ -3,7 +3,7 @@
  */
 #include "client/engine/engine.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "net/link/throttle.h"
 
 uint64_t client_hurry_ns(const struct client *client)

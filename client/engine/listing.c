@@ -11,11 +11,11 @@
 #include "client/engine/listing.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/floor.h"
-#include "core/journal_key.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
+#include "core/register/journal_key.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

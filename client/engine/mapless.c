@@ -7,7 +7,7 @@
  */
 #include "client/engine/engine.h"
 
-#include "core/backoff.h"
+#include "core/base/backoff.h"
 
 /* Each turn through all pools doubles the time that one pool gets. */
 static const struct backoff pool_backoff = {.first_ns = HINT_NS_AGAIN, .max_ns = 64 * HINT_NS_AGAIN};

@@ -13,8 +13,8 @@
 #include "client/dap/excuse.h"
 #include "client/engine/listing.h"
 #include "core/ablation.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /*
- * The setting `moved` (core/moved.h) in a client. The peer at a new address carries the id of its host.
+ * The setting `moved` (core/cluster/moved.h) in a client. The peer at a new address carries the id of its host.
  */
 #ifndef CLIENT_ENGINE_MOVED_H
 #define CLIENT_ENGINE_MOVED_H
 
 #include "client/engine/client.h"
-#include "core/moved.h"
+#include "core/cluster/moved.h"
 
 /**
  * Use these addresses, also in place of earlier ones for the same hosts. Call it before the first operation. If no seed

@@ -4,9 +4,9 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/ask.h"
-#include "core/check.h"
-#include "core/digest.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/digest.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>

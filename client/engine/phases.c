@@ -8,9 +8,9 @@
 #include "client/dap/room.h"
 #include "client/engine/listing.h"
 #include "core/ablation.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/cluster/switch_command.h"
 #include "core/plant.h"
-#include "core/switch_command.h"
 
 #include <stdio.h>
 #include <stdlib.h>

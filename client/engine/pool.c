@@ -8,8 +8,8 @@
 #include "client/engine/engine.h"
 
 #include "codec/checksum.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -18,12 +18,12 @@
  */
 #include "client/engine/reconfiguration.h"
 
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/compaction.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/compaction.h"
 #include "core/plant.h"
-#include "core/time_units.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* How a reconfiguration ends: what it reports of the sequence, and whether its own change has taken effect. */
 #include "client/engine/reconfiguration.h"
 
-#include "core/compaction.h"
+#include "core/cluster/compaction.h"
 
 #include <stdio.h>
 #include <stdlib.h>

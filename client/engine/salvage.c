@@ -7,8 +7,8 @@
 #include "client/dap/excuse.h"
 #include "client/engine/engine.h"
 #include "codec/checksum.h"
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
 
 /*

@@ -1,6 +1,6 @@
 #include "client/engine/slots.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdlib.h>
 

@@ -4,9 +4,9 @@
  */
 #include "client/engine/watch_inside.h"
 
-#include "core/array.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>

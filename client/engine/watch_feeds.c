@@ -4,9 +4,9 @@
  */
 #include "client/engine/watch_inside.h"
 
-#include "core/array.h"
-#include "core/key.h"
+#include "core/base/array.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

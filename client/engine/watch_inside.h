@@ -10,7 +10,7 @@
 
 #include "client/engine/engine.h"
 #include "client/engine/watch.h"
-#include "core/watch_page.h"
+#include "core/register/watch_page.h"
 
 /* W3. It is longer than a host holds a request. */
 #define WATCH_SILENCE_NS UINT64_C(7000000000)

@@ -4,12 +4,12 @@
  */
 #include "client/engine/watch_inside.h"
 
-#include "core/backoff.h"
-#include "core/floor.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
-#include "core/time_units.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -12,7 +12,7 @@
  */
 #include "client/lib/calls.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

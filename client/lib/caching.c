@@ -6,9 +6,9 @@
 
 #include "client/call/session.h"
 #include "client/lib/value.h"
-#include "core/key.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 #include <string.h>

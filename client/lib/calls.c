@@ -1,12 +1,12 @@
 #include "client/lib/calls.h"
 
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "client/engine/watch.h"
 #include "client/lib/encryption.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>

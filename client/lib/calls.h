@@ -11,7 +11,7 @@
 
 #include "client/call/machine.h"
 #include "client/lib/handle.h"
-#include "core/timer_heap.h"
+#include "core/base/timer_heap.h"
 
 /** The head or a member of a circular list. A member that is in no list is like an empty head. */
 struct ring {

@@ -5,8 +5,8 @@
 #include "client/lib/handle.h"
 
 #include "client/lib/calls.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>

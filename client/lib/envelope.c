@@ -1,7 +1,7 @@
 #include "client/lib/envelope.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 
 #include <sodium/crypto_generichash.h>

@@ -1,11 +1,11 @@
 /*
- * Encrypts a value into its stored form (core/envelope.h), and decrypts it.
+ * Encrypts a value into its stored form (core/register/envelope.h), and decrypts it.
  */
 #ifndef CLIENT_LIB_ENVELOPE_H
 #define CLIENT_LIB_ENVELOPE_H
 
 #include "client/lib/value_keys.h"
-#include "core/envelope.h"
+#include "core/register/envelope.h"
 #include "net/crypto/cipher.h"
 
 /** What belongs to one value, besides its bytes. */

@@ -12,7 +12,7 @@
 #include "client/call/cache.h"
 #include "client/engine/client.h"
 #include "client/lib/hub.h"
-#include "core/random.h"
+#include "core/base/random.h"
 #include "net/socket/dealers.h"
 
 #include <areg.h>

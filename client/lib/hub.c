@@ -1,8 +1,8 @@
 #include "client/lib/hub_inside.h"
 
 #include "client/lib/value.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
 

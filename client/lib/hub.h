@@ -12,7 +12,7 @@
 #define CLIENT_LIB_HUB_H
 
 #include "client/port/port.h"
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/limits.h"
 #include "net/socket/dealers.h"
 

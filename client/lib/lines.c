@@ -5,8 +5,8 @@
 #include "client/lib/hub_inside.h"
 
 #include "client/port/direct.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * areg_list() and areg_scan(): each waits for a call, and gives its batches to the application.
  */
 #include "client/lib/calls.h"
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <string.h>

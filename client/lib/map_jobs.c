@@ -1,6 +1,6 @@
 #include "client/lib/map_jobs.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)

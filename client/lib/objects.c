@@ -3,7 +3,7 @@
  */
 #include "client/lib/calls.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "client/lib/encryption.h"
 #include "client/lib/value.h"
 #include "codec/codec.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "client/lib/value.h"
 
-#include "core/check.h"
-#include "core/counted.h"
+#include "core/base/check.h"
+#include "core/base/counted.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #ifndef CLIENT_LIB_VALUE_H
 #define CLIENT_LIB_VALUE_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 #include <areg.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 #include "client/lib/value_keys.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 #include "client/lib/where.h"
 
-#include "core/address.h"
+#include "core/cluster/address.h"
 #include "core/text/units.h"
 
 #include <ctype.h>

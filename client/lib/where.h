@@ -4,9 +4,9 @@
 #ifndef CLIENT_LIB_WHERE_H
 #define CLIENT_LIB_WHERE_H
 
-#include "core/access.h"
 #include "core/cli/conf.h"
-#include "core/moved.h"
+#include "core/cluster/access.h"
+#include "core/cluster/moved.h"
 
 struct where {
     unsigned seed_count; /* at least 1 after where_parse() */

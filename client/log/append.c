@@ -7,10 +7,10 @@
  */
 #include "client/log/machine.h"
 
-#include "core/check.h"
-#include "core/floor.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
-#include "core/random.h"
 
 static struct log_entry entry_of(const struct log_op *op, size_t index)
 {

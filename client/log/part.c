@@ -1,7 +1,7 @@
 #include "client/log/part.h"
 
 #include "client/log/log.h"
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdlib.h>
 

@@ -8,8 +8,8 @@
 #ifndef CLIENT_LOG_PART_H
 #define CLIENT_LOG_PART_H
 
-#include "core/bytes.h"
-#include "core/error.h"
+#include "core/base/bytes.h"
+#include "core/base/error.h"
 
 /* A position is the number of a part, from 0, and a place in it, from 1. */
 enum { LOG_PLACE_BITS = 16, LOG_PLACE_END = 0xffff, LOG_HEADER_BYTES = 43 };

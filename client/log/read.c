@@ -4,7 +4,7 @@
  */
 #include "client/log/machine.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <inttypes.h>
 #include <stdio.h>

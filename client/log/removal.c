@@ -1,7 +1,7 @@
 #include "client/log/removal.h"
 
 #include "client/log/keys.h"
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <areg.h>
 #include <stdio.h>

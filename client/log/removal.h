@@ -11,8 +11,8 @@
 #ifndef CLIENT_LOG_REMOVAL_H
 #define CLIENT_LOG_REMOVAL_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 
 /** The calls of the library that a removal needs. They block, and keep their errors for the caller. */
 struct log_remover {

@@ -6,7 +6,7 @@
  */
 #include "client/map/inside.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/plant.h"
 
 #include <stdlib.h>

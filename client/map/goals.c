@@ -1,7 +1,7 @@
 /* The goals of a job, as chains of stages. The founding has its own file. */
 #include "client/map/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <inttypes.h>

@@ -11,7 +11,7 @@
 #define CLIENT_MAP_INSIDE_H
 
 #include "client/map/job.h"
-#include "core/shard_table.h"
+#include "core/cluster/shard_table.h"
 
 enum stage {
     STAGE_GET,      /* `key`, into `got` */

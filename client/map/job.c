@@ -1,7 +1,7 @@
 #include "client/map/inside.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdarg.h>

@@ -17,7 +17,7 @@
 #define CLIENT_MAP_JOB_H
 
 #include "client/runner/runner.h"
-#include "core/map.h"
+#include "core/cluster/map.h"
 
 struct map_job;
 

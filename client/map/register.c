@@ -4,7 +4,7 @@
  */
 #include "client/map/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "client/port/direct.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <limits.h>
 #include <stdio.h>

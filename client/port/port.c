@@ -1,7 +1,7 @@
 #include "client/port/port.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 /* ---------------------------------------------------------------- time and waiting */
 

@@ -17,7 +17,7 @@
 
 #include "client/engine/client.h"
 #include "client/map/job.h"
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 
 struct direct;
 struct port_driver;

@@ -3,7 +3,7 @@
 #define CLIENT_PORT_SETTINGS_REGISTER_H
 
 #include "client/port/port.h"
-#include "core/cluster_settings.h"
+#include "core/cluster/cluster_settings.h"
 
 /** The number of earlier settings that are kept. Their keys depend on it. */
 enum { SETTINGS_EARLIER_COUNT = 128 };

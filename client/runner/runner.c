@@ -1,7 +1,7 @@
 #include "client/runner/runner.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 
 void runner_init(struct runner *runner, const struct machine_shape *shape, void *machine)
 {

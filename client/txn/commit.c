@@ -1,10 +1,10 @@
 /* What a client does: rules 1 to 6 of docs/internals/transactions.md. The functions are in reverse order of time. */
 #include "client/txn/op.h"
 
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/plant.h"
-#include "core/time_units.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define CLIENT_TXN_INTENT_H
 
 #include "client/txn/txn.h"
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 
 enum intent_state { INTENT_PENDING, INTENT_COMMITTED, INTENT_DOUBTED };
 

@@ -1,8 +1,8 @@
 /* Carries out the rounds of an operation: turns actions into operations of the engine, and notes their outcomes. */
 #include "client/txn/op.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>

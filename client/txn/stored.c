@@ -1,9 +1,9 @@
 /* The encodings of an intent and of a saved transaction. Both are canonical, and may come from anyone. */
 #include "client/txn/inside.h"
 
-#include "core/attributes.h"
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/attributes.h"
+#include "core/register/key.h"
 
 static const char intent_magic[] = "aregint\1";
 static const char saved_magic[] = "aregtxn\1";

@@ -1,8 +1,8 @@
 /* The keys of an open transaction. */
 #include "client/txn/inside.h"
 
-#include "core/attributes.h"
-#include "core/key.h"
+#include "core/register/attributes.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "core/cli/allow_file.h"
 
-#include "core/config.h"
-#include "core/grant_limits.h"
+#include "core/cluster/config.h"
+#include "core/cluster/grant_limits.h"
 #include "core/text/suggest.h"
 
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 #ifndef CORE_CLI_ALLOW_FILE_H
 #define CORE_CLI_ALLOW_FILE_H
 
-#include "core/allow.h"
 #include "core/cli/conf.h"
+#include "core/cluster/allow.h"
 
 #include <stdio.h>
 

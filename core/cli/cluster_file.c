@@ -1,6 +1,6 @@
 #include "core/cli/cluster_file.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/conf.h"
 
 void cluster_add_pool(struct cluster *cluster, const struct pool *pool)

@@ -5,8 +5,8 @@
 #ifndef CORE_CLI_CLUSTER_FILE_H
 #define CORE_CLI_CLUSTER_FILE_H
 
-#include "core/access.h"
-#include "core/cluster.h"
+#include "core/cluster/access.h"
+#include "core/cluster/cluster.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 #include "core/cli/command_line.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 

@@ -4,7 +4,7 @@
 #ifndef CORE_CLI_STANDARD_FDS_H
 #define CORE_CLI_STANDARD_FDS_H
 
-#include "core/exit_code.h"
+#include "core/base/exit_code.h"
 
 /**
  * Open /dev/null in place of each closed standard descriptor. Otherwise a file opened later would get its number, and

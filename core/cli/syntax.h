@@ -13,7 +13,7 @@
 #ifndef CORE_CLI_SYNTAX_H
 #define CORE_CLI_SYNTAX_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <stdio.h>
 

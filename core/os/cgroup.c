@@ -1,6 +1,6 @@
 #include "core/os/cgroup.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <ctype.h>
 #include <limits.h>

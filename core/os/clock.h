@@ -2,7 +2,7 @@
 #ifndef CORE_OS_CLOCK_H
 #define CORE_OS_CLOCK_H
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdint.h>
 #include <time.h>

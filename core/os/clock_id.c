@@ -1,7 +1,7 @@
 #include "core/os/clock_id.h"
 
-#include "core/key.h"
 #include "core/os/clock.h"
+#include "core/register/key.h"
 
 #include <pthread.h>
 #include <stdio.h>

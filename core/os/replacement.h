@@ -7,7 +7,7 @@
 #ifndef CORE_OS_REPLACEMENT_H
 #define CORE_OS_REPLACEMENT_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <limits.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 #include "core/text/json_reader.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #ifndef CORE_TEXT_JSON_READER_H
 #define CORE_TEXT_JSON_READER_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 enum json_kind {
     JSON_STRING,

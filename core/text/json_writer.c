@@ -1,6 +1,6 @@
 #include "core/text/json_writer.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/escape.h"
 #include "core/text/utf8.h"
 

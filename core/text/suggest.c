@@ -1,6 +1,6 @@
 #include "core/text/suggest.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdbool.h>
 #include <stdio.h>

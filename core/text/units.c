@@ -1,6 +1,6 @@
 #include "core/text/units.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 
 #include <ctype.h>
 #include <inttypes.h>

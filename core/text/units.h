@@ -5,7 +5,7 @@
 #ifndef CORE_TEXT_UNITS_H
 #define CORE_TEXT_UNITS_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 /** "4096", "64KiB", "10 GiB", "2 MB": B, KiB..TiB are powers of 1024, kB..TB of 1000, in any case. AREG_EINVAL. */
 enum areg_error units_parse_bytes(const char *text, uint64_t *bytes) MUST_USE;

@@ -2,7 +2,7 @@
 #ifndef CORE_TEXT_WHY_H
 #define CORE_TEXT_WHY_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 enum { WHY_TEXT_BYTES = 512 };
 

@@ -1,9 +1,9 @@
 #include "lab/cluster/command_up.h"
 
 #include "client/cli/s3_login.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/cluster_file.h"
-#include "core/switch_command.h"
+#include "core/cluster/switch_command.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "lab/cluster/local_gateway.h"

@@ -1,6 +1,6 @@
 #include "lab/cluster/local_cluster.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/conf.h"
 #include "core/cli/file.h"

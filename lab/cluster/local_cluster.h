@@ -26,8 +26,8 @@
 #ifndef LAB_CLUSTER_LOCAL_CLUSTER_H
 #define LAB_CLUSTER_LOCAL_CLUSTER_H
 
-#include "core/access.h"
-#include "core/config.h"
+#include "core/cluster/access.h"
+#include "core/cluster/config.h"
 #include "core/text/json_writer.h"
 #include "core/text/why.h"
 #include "lab/cluster/process.h"

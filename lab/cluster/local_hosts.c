@@ -1,11 +1,11 @@
 #include "lab/cluster/local_hosts.h"
 
-#include "client/health/host_status.h"
 #include "core/cli/cluster_file.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
+#include "reconfig/health/host_status.h"
 
 #include <errno.h>
 #include <poll.h>

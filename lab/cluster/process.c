@@ -1,6 +1,6 @@
 #include "lab/cluster/process.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/environment.h"
 
 #include <dirent.h>

@@ -7,7 +7,7 @@
 #ifndef LAB_CLUSTER_PROCESS_H
 #define LAB_CLUSTER_PROCESS_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <sys/types.h>
 

@@ -1,9 +1,9 @@
 #include "lab/cluster/relay.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
+#include "core/base/timer_heap.h"
 #include "core/os/clock.h"
-#include "core/random.h"
-#include "core/timer_heap.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

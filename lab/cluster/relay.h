@@ -9,7 +9,7 @@
 #ifndef LAB_CLUSTER_RELAY_H
 #define LAB_CLUSTER_RELAY_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/text/why.h"
 
 enum {

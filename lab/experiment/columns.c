@@ -1,7 +1,7 @@
 #include "lab/experiment/columns.h"
 
-#include "core/check.h"
-#include "core/cluster.h"
+#include "core/base/check.h"
+#include "core/cluster/cluster.h"
 #include "lab/experiment/events.h"
 #include "lab/load/bench_report.h"
 

@@ -1,6 +1,6 @@
 #include "lab/experiment/events.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/plan/change.h"

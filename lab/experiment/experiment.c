@@ -1,8 +1,8 @@
 #include "lab/experiment/experiment.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/conf.h"
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "core/text/suggest.h"
 #include "lab/experiment/events.h"
 #include "lab/experiment/targets.h"

@@ -1,6 +1,6 @@
 #include "lab/experiment/run.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"

@@ -1,11 +1,11 @@
 #include "lab/experiment/settings.h"
 
-#include "core/check.h"
-#include "core/cluster.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/cluster.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 #include "lab/experiment/events.h"
 #include "sim/study/study.h"
 

@@ -1,7 +1,7 @@
 #include "lab/experiment/trial.h"
 
-#include "core/check.h"
-#include "core/time_units.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #ifndef LAB_EXPERIMENT_TRIAL_H
 #define LAB_EXPERIMENT_TRIAL_H
 
-#include "core/config.h"
+#include "core/cluster/config.h"
 #include "lab/load/histogram.h"
 #include "lab/load/load.h"
 #include "lab/scale/scale.h"

@@ -2,11 +2,11 @@
  * Runs a trial with real processes, on this machine or on a testbed; lab/remote/fleet.h hides the difference. Changes
  * of the configuration always run here. No started process outlives this program, however it ends.
  */
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
-#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/experiment/columns.h"
 #include "lab/experiment/events.h"

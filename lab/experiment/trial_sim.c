@@ -2,9 +2,9 @@
  * Runs a trial in the simulator: converts it to the options of sim/study/study.h, and the results to a measurement.
  * Nothing here depends on real time.
  */
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/cli/file.h"
-#include "core/minmax.h"
 #include "lab/experiment/events.h"
 #include "lab/experiment/trial.h"
 #include "sim/study/study.h"

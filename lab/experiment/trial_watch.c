@@ -1,11 +1,11 @@
 #include "lab/experiment/trial_watch.h"
 
-#include "client/health/host_status.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/load/bench_report.h"
+#include "reconfig/health/host_status.h"
 
 #include <areg.h>
 

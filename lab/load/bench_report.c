@@ -1,8 +1,8 @@
 #include "lab/load/bench_report.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/error.h"
 #include "core/cli/table.h"
-#include "core/error.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 

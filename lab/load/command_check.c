@@ -1,7 +1,7 @@
 /*
  * areg-lab check: check recorded histories.
  */
-#include "core/array.h"
+#include "core/base/array.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "lab/load/history_file.h"

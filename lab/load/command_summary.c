@@ -2,7 +2,7 @@
  * areg-lab summary: shows the latencies and outcomes in recorded histories, in total or for the last few seconds. The
  * files may still be growing.
  */
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/clock_id.h"
 #include "core/text/json_writer.h"

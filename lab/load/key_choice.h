@@ -5,8 +5,8 @@
 #ifndef LAB_LOAD_KEY_CHOICE_H
 #define LAB_LOAD_KEY_CHOICE_H
 
-#include "core/error.h"
-#include "core/random.h"
+#include "core/base/error.h"
+#include "core/base/random.h"
 
 enum key_choice_kind { KEY_UNIFORM, KEY_IN_TURN, KEY_ZIPF, KEY_LATEST };
 

@@ -1,6 +1,6 @@
 #include "lab/load/load_client.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 
 #include <stdlib.h>

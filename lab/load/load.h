@@ -8,7 +8,7 @@
 #ifndef LAB_LOAD_LOAD_H
 #define LAB_LOAD_LOAD_H
 
-#include "core/histogram.h"
+#include "core/base/histogram.h"
 #include "lab/load/key_choice.h"
 
 #include <areg.h>

@@ -1,8 +1,8 @@
 #include "lab/load/load_client.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #ifndef LAB_LOAD_LOAD_CLIENT_H
 #define LAB_LOAD_LOAD_CLIENT_H
 
-#include "core/tag.h"
+#include "core/register/tag.h"
 #include "lab/load/load.h"
 #include "lab/load/load_clock.h"
 #include "sim/history/history.h"

@@ -1,6 +1,6 @@
 #include "lab/load/load_clock.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/clock_id.h"
 

@@ -5,10 +5,10 @@
  * Anomalies are found in the values alone, by the same code with and without transactions. A value lists the last
  * requests that wrote it. It also names the other key of its writer, and has times of this process's clock.
  */
-#include "core/backoff.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 #include "lab/load/load_client.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "lab/load/load_client.h"
 
 #include "codec/checksum.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include "lab/load/load_client.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 
 #include <string.h>

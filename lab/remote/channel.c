@@ -1,7 +1,7 @@
 #include "lab/remote/channel.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 #include "lab/remote/fleet.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/cli/file.h"
-#include "core/cluster.h"
-#include "core/minmax.h"
+#include "core/cluster/cluster.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"

@@ -1,12 +1,12 @@
 #include "lab/remote/running.h"
 
-#include "client/health/host_status.h"
 #include "codec/checksum.h"
 #include "core/cli/file.h"
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "core/text/json_reader.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
+#include "reconfig/health/host_status.h"
 
 #include <inttypes.h>
 #include <poll.h>

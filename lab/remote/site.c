@@ -1,9 +1,9 @@
 #include "lab/remote/site.h"
 
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/cli/file.h"
-#include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/cluster/relay.h"

@@ -1,6 +1,6 @@
 #include "lab/remote/ssh.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"

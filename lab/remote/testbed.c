@@ -1,8 +1,8 @@
 #include "lab/remote/testbed.h"
 
+#include "core/base/time_units.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -2,8 +2,8 @@
  * The studies "balance" and "movement": how evenly shards are placed, and how much moves when hosts change. Queues are
  * not modelled; a host's load is its requests in a sample of operations.
  */
-#include "core/check.h"
-#include "core/random.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
 #include "lab/load/key_choice.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"

@@ -1,9 +1,9 @@
 #include "lab/scale/field.h"
 
 #include "codec/codec.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/random.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
+#include "core/register/key.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>

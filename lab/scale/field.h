@@ -2,8 +2,8 @@
 #ifndef LAB_SCALE_FIELD_H
 #define LAB_SCALE_FIELD_H
 
-#include "client/placement/placement.h"
 #include "lab/scale/scale.h"
+#include "reconfig/placement/placement.h"
 
 struct field {
     struct placement_rules rules;

@@ -1,15 +1,15 @@
 /*
  * The study "recovery": how long it takes to rebuild lost hosts. Other hosts take their slots
- * [client/placement/placement.h], and fetch k fragments of each register from the first k surviving members. Several
+ * [reconfig/placement/placement.h], and fetch k fragments of each register from the first k surviving members. Several
  * new members of a shard divide its registers, and send each other their fragments. Each host's rate is limited in both
  * directions.
  *
  * Registers move in portions, a few at a time. The clock starts with the admin's command. The protocol's rounds, which
  * take less than a second, are not modelled. Neither is client traffic, for which the rate limit leaves room.
  */
-#include "core/check.h"
-#include "core/minmax.h"
-#include "core/timer_heap.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/timer_heap.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"
 

@@ -1,8 +1,8 @@
 #include "lab/scale/scale.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "core/text/suggest.h"
-#include "core/time_units.h"
 #include "lab/load/key_choice.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"

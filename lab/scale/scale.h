@@ -1,7 +1,7 @@
 /*
  * Experiments too large for the simulator: a thousand hosts, thousands of shards, a hundred thousand clients. They run
  * a model of the engines (reconfig/plan/latency.h) in virtual time, with the real placement algorithm
- * (client/placement/placement.h).
+ * (reconfig/placement/placement.h).
  *
  * Each study answers one question:
  *   balance     how evenly slots, storage and load are spread over the hosts
@@ -15,7 +15,7 @@
 #ifndef LAB_SCALE_SCALE_H
 #define LAB_SCALE_SCALE_H
 
-#include "core/config.h"
+#include "core/cluster/config.h"
 #include "core/text/why.h"
 
 #include <stddef.h>
@@ -42,8 +42,8 @@ struct scale_options {
     unsigned rack_count; /* 0: no host is in a rack */
     unsigned shard_count;
     struct code code;
-    /* "settled": client/placement/placement.h. "hashed": weighted rendezvous hashing alone. "groups": each shard on one
-     * fixed group of n hosts, as in pools. */
+    /* "settled": reconfig/placement/placement.h. "hashed": weighted rendezvous hashing alone. "groups": each shard on
+     * one fixed group of n hosts, as in pools. */
     char placement[SCALE_WORD_BYTES];
     uint64_t key_count;
     size_t value_bytes;

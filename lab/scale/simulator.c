@@ -3,7 +3,7 @@
  * for both. It also measures their speed in events a second, and their memory for each host. Each run has its own
  * process, so that its memory is measured separately.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "lab/scale/study.h"
 #include "lab/scale/traffic.h"

@@ -1,7 +1,7 @@
 #include "lab/scale/traffic.h"
 
-#include "core/check.h"
-#include "core/timer_heap.h"
+#include "core/base/check.h"
+#include "core/base/timer_heap.h"
 #include "lab/load/key_choice.h"
 #include "reconfig/plan/latency.h"
 

@@ -6,7 +6,7 @@
 #ifndef LAB_SCALE_TRAFFIC_H
 #define LAB_SCALE_TRAFFIC_H
 
-#include "core/histogram.h"
+#include "core/base/histogram.h"
 #include "lab/scale/field.h"
 
 enum traffic_kind { TRAFFIC_READ, TRAFFIC_WRITE, TRAFFIC_KIND_COUNT };

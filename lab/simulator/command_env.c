@@ -1,5 +1,5 @@
 /* areg-lab env: the environment for learning agents, as a dialogue of JSON lines. */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/json_writer.h"
 #include "lab/program.h"
 #include "lab/simulator/tenants.h"

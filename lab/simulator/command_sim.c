@@ -1,13 +1,13 @@
 /*
  * areg-lab sim: runs one seed, a campaign of many seeds, a search for each planted bug, or a scenario.
  */
+#include "core/base/time_units.h"
 #include "core/cli/file.h"
 #include "core/cli/table.h"
 #include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 #include "lab/program.h"
 #include "lab/simulator/sim_report.h"
 #include "sim/scenario/scenario.h"

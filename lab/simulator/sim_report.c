@@ -1,6 +1,6 @@
 #include "lab/simulator/sim_report.h"
 
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 

@@ -1,7 +1,7 @@
 #include "lab/simulator/tenants.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "reconfig/plan/advise.h"
 #include "reconfig/plan/plan.h"
 

@@ -6,7 +6,7 @@
 #define LAB_SIMULATOR_TENANTS_H
 
 #include "client/cli/program.h"
-#include "core/histogram.h"
+#include "core/base/histogram.h"
 #include "core/text/why.h"
 #include "sim/study/study.h"
 

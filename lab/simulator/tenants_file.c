@@ -1,10 +1,10 @@
 /* Reads the file of an environment, such as configs/tenants.cfg. */
 #include "lab/simulator/tenants.h"
 
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/cli/conf.h"
-#include "core/minmax.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "net/crypto/cipher.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/fork_guard.h"
 #include "net/crypto/bindings.h"
 #include "net/crypto/cipher_inside.h"

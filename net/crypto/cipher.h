@@ -7,8 +7,8 @@
 #ifndef NET_CRYPTO_CIPHER_H
 #define NET_CRYPTO_CIPHER_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 
 enum { CIPHER_KEY_BYTES = 32, CIPHER_NONCE_BYTES = 12, CIPHER_TAG_BYTES = 16, CIPHER_WHY_BYTES = 256 };
 

@@ -1,7 +1,7 @@
 /*
  * The cipher by OpenSSL's libcrypto. Only create() allocates, so the later calls fail only through a bug.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "net/crypto/cipher_inside.h"
 
 #include <limits.h>

@@ -1,7 +1,7 @@
 #include "net/crypto/key_file.h"
 
-#include "core/check.h"
-#include "core/config.h"
+#include "core/base/check.h"
+#include "core/cluster/config.h"
 #include "net/crypto/secret_file.h"
 
 #include <sodium/crypto_scalarmult.h>

@@ -6,7 +6,7 @@
 #ifndef NET_CRYPTO_KEY_FILE_H
 #define NET_CRYPTO_KEY_FILE_H
 
-#include "core/access.h"
+#include "core/cluster/access.h"
 
 /** An X25519 key pair. Wipe copies with key_pair_wipe(). */
 struct key_pair {

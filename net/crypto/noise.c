@@ -1,6 +1,6 @@
 #include "net/crypto/noise.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <sodium/crypto_auth_hmacsha256.h>
 #include <sodium/crypto_hash_sha256.h>

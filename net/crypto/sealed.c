@@ -1,7 +1,7 @@
 #include "net/crypto/sealed.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
 #ifndef NET_CRYPTO_SECRET_FILE_H
 #define NET_CRYPTO_SECRET_FILE_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 enum { SECRET_BYTES = 32, SECRET_TEXT_BYTES = 65, SECRET_FILE_WHY_BYTES = 512 };
 /* The longest ring of value keys takes a third of this. */

@@ -4,7 +4,7 @@
 #ifndef NET_DAEMON_EXPOSITION_H
 #define NET_DAEMON_EXPOSITION_H
 
-#include "core/latency.h"
+#include "core/base/latency.h"
 
 #include <stdio.h>
 

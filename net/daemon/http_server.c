@@ -1,7 +1,7 @@
 #include "net/daemon/http_server.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "net/daemon/log.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 #include "core/text/json_writer.h"
 

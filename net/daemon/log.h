@@ -9,7 +9,7 @@
 #ifndef NET_DAEMON_LOG_H
 #define NET_DAEMON_LOG_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <pthread.h>
 #include <stdbool.h>

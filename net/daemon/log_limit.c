@@ -1,6 +1,6 @@
 #include "net/daemon/log_limit.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

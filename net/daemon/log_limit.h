@@ -5,7 +5,7 @@
 #ifndef NET_DAEMON_LOG_LIMIT_H
 #define NET_DAEMON_LOG_LIMIT_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 #include "core/os/clock.h"
 #include "net/daemon/log.h"
 

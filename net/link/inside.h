@@ -12,9 +12,9 @@
 #ifndef NET_LINK_INSIDE_H
 #define NET_LINK_INSIDE_H
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
 #include "core/plant.h"
-#include "core/random.h"
 #include "net/link/link.h"
 #include "net/link/window.h"
 #include "net/wire/seal.h"

@@ -1,6 +1,6 @@
 #include "net/link/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,7 @@
  */
 #include "net/link/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 

@@ -7,9 +7,9 @@
  */
 #include "net/link/inside.h"
 
-#include "core/backoff.h"
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/backoff.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 
 /* A reply is late after this time, which is also the interval between pings. */
 #define PING_NS UINT64_C(500000000)

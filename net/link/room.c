@@ -1,6 +1,6 @@
 #include "net/link/room.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "net/link/inside.h"
 
 #include <stdatomic.h>

@@ -7,8 +7,8 @@
 #ifndef NET_LINK_ROOM_H
 #define NET_LINK_ROOM_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 #include "core/limits.h"
 
 #include <stdbool.h>

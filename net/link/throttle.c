@@ -1,6 +1,6 @@
 #include "net/link/throttle.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 /* How long the throttle stays on after a small operation. Renewing makes the driver look at all operations, so it is
  * not done after each one. */

@@ -1,8 +1,8 @@
 #include "net/link/window.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/limits.h"
-#include "core/minmax.h"
 
 /* Pieces may queue up for a quarter of the time that one takes alone, within these bounds: on a slow link one leaves
  * while one waits, and no more. */

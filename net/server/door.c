@@ -1,6 +1,6 @@
 #include "net/server/door.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "net/server/listener.h"
 

@@ -1,6 +1,6 @@
 #include "net/server/gate.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "net/server/door.h"
 #include "net/server/tcp_server_ops.h"

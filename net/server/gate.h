@@ -10,8 +10,8 @@
 #ifndef NET_SERVER_GATE_H
 #define NET_SERVER_GATE_H
 
-#include "core/allow.h"
-#include "core/config.h"
+#include "core/cluster/allow.h"
+#include "core/cluster/config.h"
 #include "net/crypto/key_file.h"
 
 struct gate;

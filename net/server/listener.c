@@ -1,7 +1,7 @@
 #include "net/server/listener.h"
 
-#include "core/address.h"
-#include "core/config.h"
+#include "core/cluster/address.h"
+#include "core/cluster/config.h"
 #include "net/socket/stream.h"
 
 #include <arpa/inet.h>

@@ -2,7 +2,7 @@
 #ifndef NET_SERVER_LISTENER_H
 #define NET_SERVER_LISTENER_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/limits.h"
 
 #include <stdbool.h>

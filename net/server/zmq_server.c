@@ -2,8 +2,8 @@
  * The socket of a host without a key: a ZeroMQ ROUTER. A packet is a multipart message. Sending lends the memory of
  * large parts to ZeroMQ, and releases them once the kernel has them; receiving wraps ZeroMQ's buffers.
  */
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "net/server/tcp_server_ops.h"
 
 #include <errno.h>

@@ -1,11 +1,11 @@
 #include "net/socket/dealers.h"
 
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
-#include "core/time_units.h"
 #include "net/socket/route.h"
 #include "net/socket/stream.h"
 

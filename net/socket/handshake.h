@@ -13,7 +13,7 @@
 #ifndef NET_SOCKET_HANDSHAKE_H
 #define NET_SOCKET_HANDSHAKE_H
 
-#include "core/config.h"
+#include "core/cluster/config.h"
 #include "net/crypto/noise.h"
 #include "net/socket/zmtp.h"
 

@@ -1,6 +1,6 @@
 #include "net/socket/keyring.h"
 
-#include "core/counted.h"
+#include "core/base/counted.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 #ifndef NET_SOCKET_KEYRING_H
 #define NET_SOCKET_KEYRING_H
 
-#include "core/allow.h"
-#include "core/config.h"
+#include "core/cluster/allow.h"
+#include "core/cluster/config.h"
 #include "net/crypto/key_file.h"
 
 struct keyring;

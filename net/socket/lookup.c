@@ -1,6 +1,6 @@
 #include "net/socket/lookup.h"
 
-#include "core/address.h"
+#include "core/cluster/address.h"
 #include "core/os/descriptor.h"
 #include "core/os/fork_guard.h"
 

@@ -5,7 +5,7 @@
 #ifndef NET_SOCKET_LOOKUP_H
 #define NET_SOCKET_LOOKUP_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/limits.h"
 
 #include <stdbool.h>

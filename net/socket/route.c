@@ -1,6 +1,6 @@
 #include "net/socket/route.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #include "net/socket/stream.h"
 
-#include "core/address.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/address.h"
 #include "core/limits.h"
-#include "core/minmax.h"
 #include "core/os/descriptor.h"
 #include "net/crypto/sealed.h"
 

@@ -1,6 +1,6 @@
 #include "net/socket/zmtp.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "net/wire/body.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "net/wire/entry.h"
 
 #include <string.h>

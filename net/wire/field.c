@@ -1,6 +1,6 @@
 #include "net/wire/field.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <msgpack/pack.h>
 #include <string.h>

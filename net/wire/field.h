@@ -12,10 +12,10 @@
 #ifndef NET_WIRE_FIELD_H
 #define NET_WIRE_FIELD_H
 
-#include "core/bytes.h"
-#include "core/config.h"
+#include "core/base/bytes.h"
+#include "core/cluster/config.h"
 #include "core/limits.h"
-#include "core/tag.h"
+#include "core/register/tag.h"
 
 /* ---------------------------------------------------------------- writing: errors are kept in the bytes_writer */
 

@@ -1,6 +1,6 @@
 #include "net/wire/packet.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "net/wire/reply.h"
 #include "net/wire/request.h"
 #include "net/wire/seal.h"

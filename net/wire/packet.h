@@ -20,7 +20,7 @@
 #ifndef NET_WIRE_PACKET_H
 #define NET_WIRE_PACKET_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/message.h"
 #include "net/wire/field.h"
 #include "net/wire/line.h"

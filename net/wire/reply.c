@@ -1,8 +1,8 @@
 #include "net/wire/reply.h"
 
-#include "core/check.h"
-#include "core/cluster_settings.h"
-#include "core/watch_page.h"
+#include "core/base/check.h"
+#include "core/cluster/cluster_settings.h"
+#include "core/register/watch_page.h"
 #include "net/wire/body.h"
 #include "net/wire/disguise.h"
 #include "net/wire/entry.h"

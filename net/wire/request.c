@@ -1,10 +1,10 @@
 #include "net/wire/request.h"
 
-#include "core/check.h"
-#include "core/cluster_settings.h"
-#include "core/key.h"
-#include "core/map.h"
-#include "core/rescue.h"
+#include "core/base/check.h"
+#include "core/cluster/cluster_settings.h"
+#include "core/cluster/map.h"
+#include "core/cluster/rescue.h"
+#include "core/register/key.h"
 #include "net/wire/body.h"
 #include "net/wire/entry.h"
 

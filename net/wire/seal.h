@@ -8,7 +8,7 @@
 #ifndef NET_WIRE_SEAL_H
 #define NET_WIRE_SEAL_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 enum { SEAL_BYTES = 8 };
 

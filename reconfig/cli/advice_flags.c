@@ -1,6 +1,6 @@
 #include "reconfig/cli/advice_flags.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/units.h"
 
 #define DURATION_NS_MAX UINT64_C(60000000000)

@@ -1,7 +1,7 @@
 #include "reconfig/cli/console.h"
 
 #include "client/lib/handle.h"
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "net/socket/keyring.h"
 #include "reconfig/cli/plan_cache.h"
 #include "reconfig/cli/print/estimate_print.h"

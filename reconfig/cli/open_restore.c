@@ -1,9 +1,9 @@
 #include "reconfig/cli/open_restore.h"
 
 #include "client/lib/backup/export.h"
-#include "core/map_pools.h"
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
 #include "reconfig/run/settings_access.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 
 #include "client/backup/restore_state.h"
 #include "core/text/json_writer.h"
-#include "reconfig/run/cluster_status.h"
+#include "reconfig/run/status/cluster_status.h"
 
 /** Ask the cluster. A restore is found also without a quorum. False: it is unknown whether one is open. */
 bool open_restore_find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state);

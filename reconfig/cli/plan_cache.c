@@ -1,7 +1,7 @@
 #include "reconfig/cli/plan_cache.h"
 
+#include "core/base/digest.h"
 #include "core/cli/file.h"
-#include "core/digest.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"

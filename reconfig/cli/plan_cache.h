@@ -11,9 +11,9 @@
 #ifndef RECONFIG_CLI_PLAN_CACHE_H
 #define RECONFIG_CLI_PLAN_CACHE_H
 
-#include "client/health/shards.h"
 #include "reconfig/cli/program.h"
-#include "reconfig/run/preview.h"
+#include "reconfig/health/shards.h"
+#include "reconfig/run/change/preview.h"
 
 enum { CACHED_PLAN_BYTES_MAX = 256 << 10 };
 

@@ -1,7 +1,7 @@
 #include "reconfig/cli/program.h"
 
 #include "core/text/units.h"
-#include "reconfig/run/founding.h"
+#include "reconfig/run/map/founding.h"
 
 #include <pwd.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
 
 #include "client/cli/program.h"
 #include "reconfig/cli/time_left.h"
-#include "reconfig/run/runs.h"
-#include "reconfig/run/scrubbing.h"
+#include "reconfig/run/change/runs.h"
+#include "reconfig/run/recovery/scrubbing.h"
 
 /** Its fields are private. */
 struct progress_display {

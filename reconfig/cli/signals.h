@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_SIGNALS_H
 #define RECONFIG_CLI_SIGNALS_H
 
-#include "core/exit_code.h"
+#include "core/base/exit_code.h"
 
 #include <stdbool.h>
 

@@ -1,1 +1,1 @@
-areg_folder(LIBRARIES areg_client_placement)
+areg_folder(LIBRARIES areg_reconfig_placement)

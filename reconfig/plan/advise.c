@@ -1,7 +1,7 @@
 #include "reconfig/plan/advise.h"
 
-#include "core/check.h"
-#include "core/footprint.h"
+#include "core/base/check.h"
+#include "core/cluster/footprint.h"
 #include "reconfig/plan/plan.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "reconfig/plan/change.h"
 
-#include "core/address.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/cluster/address.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 

@@ -6,8 +6,8 @@
 #ifndef RECONFIG_PLAN_CHANGE_H
 #define RECONFIG_PLAN_CHANGE_H
 
-#include "core/cluster.h"
-#include "core/quorum.h"
+#include "core/cluster/cluster.h"
+#include "core/cluster/quorum.h"
 
 enum host_change_kind {
     HOST_ADD,

@@ -1,7 +1,7 @@
 #include "reconfig/plan/forecast.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "reconfig/plan/latency.h"
 
-#include "core/check.h"
-#include "core/hedge.h"
+#include "core/base/check.h"
+#include "core/base/hedge.h"
 
 /* Bounds the sampled queue length. Queues that are not overloaded stay far shorter. */
 enum { AHEAD_COUNT_MAX = 1000 };

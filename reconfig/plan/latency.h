@@ -4,12 +4,12 @@
  *
  * A message queues at the client's network, travels for a time between d and D, and queues at the host
  * (Pollaczek-Khinchine: a geometric number of messages is ahead, the first of them half done). A round ends when the
- * members that have answered contain a quorum [core/code.h]; a read also waits for its k fragments. A put waits for any
- * commit in progress, and then for its own.
+ * members that have answered contain a quorum [core/cluster/code.h]; a read also waits for its k fragments. A put waits
+ * for any commit in progress, and then for its own.
  *
  * A read that overlaps a write of its register fetches the missing fragments and writes back. If read quorums are
  * smaller than write quorums, a read of a fresh value also asks the other members. With hedging, late fragments are
- * requested from other members [core/hedge.h].
+ * requested from other members [core/base/hedge.h].
  *
  * A write in a decided pool is taken at its slowest without a rival: a denied claim, a committed claim, and the put.
  *
@@ -18,8 +18,8 @@
 #ifndef RECONFIG_PLAN_LATENCY_H
 #define RECONFIG_PLAN_LATENCY_H
 
-#include "core/config.h"
-#include "core/random.h"
+#include "core/base/random.h"
+#include "core/cluster/config.h"
 
 /** The clients' load. Operations arrive at random, independently of each other. */
 struct workload {

@@ -1,6 +1,6 @@
 #include "reconfig/plan/map_change.h"
 
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 
 #include <string.h>
 

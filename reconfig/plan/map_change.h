@@ -1,15 +1,15 @@
 /*
  * Turns `apply` and `undo` into edits of the map. As in map_edit.h, false is a refusal, explained in `edit->why`.
  *
- * Without a map, reconfig/run/proposal.h applies the change to each shard's own configuration instead. A draft of the
- * map cannot do that job: it has one code, delta and kind for each pool and one address for each host, but without a
- * map an interrupted change leaves shards that differ in these. A draft also needs every shard to be readable, and has
- * no earlier map for `undo`. Both planners choose a shard's members with change_apply().
+ * Without a map, reconfig/run/change/proposal.h applies the change to each shard's own configuration instead. A draft
+ * of the map cannot do that job: it has one code, delta and kind for each pool and one address for each host, but
+ * without a map an interrupted change leaves shards that differ in these. A draft also needs every shard to be
+ * readable, and has no earlier map for `undo`. Both planners choose a shard's members with change_apply().
  */
 #ifndef RECONFIG_PLAN_MAP_CHANGE_H
 #define RECONFIG_PLAN_MAP_CHANGE_H
 
-#include "client/placement/map_edit.h"
+#include "reconfig/placement/map_edit.h"
 #include "reconfig/plan/change.h"
 
 /** Parse HOST@ADDRESS, or HOST, which leaves the address empty. */

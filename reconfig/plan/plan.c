@@ -1,9 +1,9 @@
 #include "reconfig/plan/plan.h"
 
-#include "core/check.h"
-#include "core/digest.h"
-#include "core/footprint.h"
-#include "core/map_pools.h"
+#include "core/base/check.h"
+#include "core/base/digest.h"
+#include "core/cluster/footprint.h"
+#include "core/cluster/map_pools.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 #ifndef RECONFIG_PLAN_PLAN_H
 #define RECONFIG_PLAN_PLAN_H
 
-#include "core/map.h"
-#include "core/quorum.h"
+#include "core/cluster/map.h"
+#include "core/cluster/quorum.h"
 
 struct plan {
     struct config base;      /* the last finalized configuration; the plan is valid for no other */

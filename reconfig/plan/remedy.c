@@ -1,7 +1,7 @@
 #include "reconfig/plan/remedy.h"
 
-#include "core/map.h"
-#include "core/rescue.h"
+#include "core/cluster/map.h"
+#include "core/cluster/rescue.h"
 
 /* ---------------------------------------------------------------- members */
 

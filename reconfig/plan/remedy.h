@@ -5,8 +5,8 @@
 #ifndef RECONFIG_PLAN_REMEDY_H
 #define RECONFIG_PLAN_REMEDY_H
 
-#include "client/health/member_state.h"
-#include "core/config.h"
+#include "core/cluster/config.h"
+#include "reconfig/health/member_state.h"
 
 struct config_facts {
     const struct config *config; /* NULL: there is no such configuration */

@@ -1,1 +1,2 @@
-areg_folder(PLANTED LIBRARIES areg_reconfig_plan areg_client_backup areg_client_health)
+areg_folder(PLANTED SUBFOLDERS change map recovery security status tuning
+            LIBRARIES areg_reconfig_plan areg_client_backup areg_reconfig_health)

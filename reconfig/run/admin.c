@@ -1,8 +1,8 @@
 #include "reconfig/run/admin.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/text/suggest.h"
-#include "core/time_units.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #ifndef RECONFIG_RUN_ADMIN_H
 #define RECONFIG_RUN_ADMIN_H
 
-#include "client/health/view.h"
-#include "core/exit_code.h"
+#include "core/base/exit_code.h"
+#include "reconfig/health/view.h"
 #include "reconfig/run/console.h"
 
 struct call;

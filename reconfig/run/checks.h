@@ -2,7 +2,7 @@
 #ifndef RECONFIG_RUN_CHECKS_H
 #define RECONFIG_RUN_CHECKS_H
 
-#include "client/health/view.h"
+#include "reconfig/health/view.h"
 #include "reconfig/run/admin.h"
 
 /** Check that the hosts have not denied access to a selected shard. */

@@ -8,8 +8,8 @@
 #ifndef RECONFIG_RUN_CONSOLE_H
 #define RECONFIG_RUN_CONSOLE_H
 
-#include "client/health/lost.h"
-#include "core/exit_code.h"
+#include "core/base/exit_code.h"
+#include "reconfig/health/lost.h"
 
 struct admin;
 struct cached_plan;

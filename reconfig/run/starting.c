@@ -1,7 +1,7 @@
 #include "reconfig/run/starting.h"
 
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_RUN_STARTING_H
 #define RECONFIG_RUN_STARTING_H
 
-#include "client/health/hosts.h"
+#include "reconfig/health/hosts.h"
 #include "reconfig/run/admin.h"
 
 enum { STARTING_S_MAX = 10 };

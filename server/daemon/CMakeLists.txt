@@ -1,2 +1,2 @@
-areg_folder(PROGRAM aregd LIBRARIES areg_server_tasks areg_client_health areg_client_lib areg_net_daemon)
+areg_folder(PROGRAM aregd LIBRARIES areg_server_tasks areg_reconfig_health areg_client_lib areg_net_daemon)
 set_target_properties(aregd PROPERTIES AREG_LTO ON)

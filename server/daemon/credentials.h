@@ -4,7 +4,7 @@
 #ifndef SERVER_DAEMON_CREDENTIALS_H
 #define SERVER_DAEMON_CREDENTIALS_H
 
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 #include "net/crypto/key_file.h"
 #include "server/daemon/settings.h"
 

@@ -1,6 +1,6 @@
 #include "server/daemon/exporter.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "net/daemon/http_server.h"
 #include "net/daemon/process_series.h"

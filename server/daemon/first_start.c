@@ -1,10 +1,10 @@
 #include "server/daemon/first_start.h"
 
-#include "client/health/host_status.h"
 #include "client/lib/handle.h"
 #include "client/port/direct.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
+#include "reconfig/health/host_status.h"
 #include "server/daemon/readiness.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "server/daemon/genesis.h"
 
-#include "core/address.h"
 #include "core/cli/cluster_file.h"
+#include "core/cluster/address.h"
 #include "core/text/suggest.h"
 
 #include <stdio.h>

@@ -1,14 +1,14 @@
 #include "server/daemon/health_monitor.h"
 
-#include "client/health/rebuild.h"
-#include "client/health/settle.h"
-#include "client/health/summary.h"
 #include "client/lib/handle.h"
 #include "client/lib/moved.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "net/daemon/exposition.h"
+#include "reconfig/health/rebuild.h"
+#include "reconfig/health/settle.h"
+#include "reconfig/health/summary.h"
 
 #include <poll.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /*
  * Judges the health of the cluster every few seconds, as `areg-reconfig status` does: for the page of metrics, and for
- * the automatic rebuild (client/health/rebuild.h). Without both, it only sleeps. The judgement waits for hosts that are
- * down, so it has a thread of its own. It shares the task runner's connections. Only a few hosts judge; the others take
- * their place when they fail.
+ * the automatic rebuild (reconfig/health/rebuild.h). Without both, it only sleeps. The judgement waits for hosts that
+ * are down, so it has a thread of its own. It shares the task runner's connections. Only a few hosts judge; the others
+ * take their place when they fail.
  */
 #ifndef SERVER_DAEMON_HEALTH_MONITOR_H
 #define SERVER_DAEMON_HEALTH_MONITOR_H

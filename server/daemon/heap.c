@@ -1,6 +1,6 @@
 #include "server/daemon/heap.h"
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 #include <malloc.h>
 #include <stdbool.h>

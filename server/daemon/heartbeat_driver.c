@@ -1,7 +1,7 @@
 #include "server/daemon/heartbeat_driver.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "net/socket/dealers.h"
 

@@ -1,7 +1,7 @@
 #include "server/daemon/host.h"
 
 #include "client/lib/handle.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "core/os/clock_id.h"
 #include "net/server/listener.h"

@@ -7,7 +7,7 @@
 #ifndef SERVER_DAEMON_HOST_H
 #define SERVER_DAEMON_HOST_H
 
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "core/os/clock.h"
 #include "net/daemon/log.h"
 #include "net/socket/keyring.h"

@@ -1,6 +1,6 @@
 #include "server/daemon/listen.h"
 
-#include "core/address.h"
+#include "core/cluster/address.h"
 #include "core/os/clock.h"
 #include "net/server/gate.h"
 #include "net/socket/lookup.h"

@@ -1,12 +1,12 @@
 /*
  * aregd: one host of a cluster. Reads flags and settings, starts the threads, and handles signals.
  */
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/exit_code.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/command_line.h"
 #include "core/cli/environment.h"
 #include "core/cli/standard_fds.h"
-#include "core/exit_code.h"
 #include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"

@@ -7,9 +7,9 @@
 #ifndef SERVER_DAEMON_METRICS_H
 #define SERVER_DAEMON_METRICS_H
 
-#include "core/figures.h"
-#include "core/histogram.h"
-#include "core/latency.h"
+#include "core/base/histogram.h"
+#include "core/base/latency.h"
+#include "core/cluster/figures.h"
 #include "net/server/tcp_server.h"
 #include "server/daemon/allow_driver.h"
 #include "server/daemon/refusals.h"

@@ -1,9 +1,9 @@
 #include "server/daemon/peers.h"
 
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
-#include "core/random.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/random.h"
+#include "core/register/key.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>

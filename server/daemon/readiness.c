@@ -1,6 +1,6 @@
 #include "server/daemon/readiness.h"
 
-#include "core/figures.h"
+#include "core/cluster/figures.h"
 #include "server/replica/recognition.h"
 
 bool readiness_is_unregistered(struct host *host)

@@ -1,7 +1,7 @@
 #include "server/daemon/refusals.h"
 
-#include "core/key.h"
-#include "core/map.h"
+#include "core/cluster/map.h"
+#include "core/register/key.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "server/daemon/sample.h"
 
+#include "core/base/time_units.h"
 #include "core/os/clock_id.h"
-#include "core/time_units.h"
 #include "net/crypto/cipher.h"
 #include "server/daemon/readiness.h"
 

@@ -1,6 +1,6 @@
 #include "server/daemon/series.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "server/daemon/service.h"
 
-#include "core/check.h"
-#include "core/copies.h"
+#include "core/base/check.h"
+#include "core/cluster/copies.h"
 #include "core/os/clock.h"
 #include "server/daemon/service_state.h"
 #include "server/replica/guard.h"

@@ -1,9 +1,9 @@
 #include "server/daemon/settings.h"
 
-#include "core/address.h"
-#include "core/check.h"
-#include "core/config.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/address.h"
+#include "core/cluster/config.h"
 #include "core/os/cgroup.h"
 #include "core/os/shown_path.h"
 #include "core/text/units.h"

@@ -8,9 +8,9 @@
 #ifndef SERVER_DAEMON_SETTINGS_H
 #define SERVER_DAEMON_SETTINGS_H
 
-#include "core/access.h"
 #include "core/cli/conf.h"
-#include "core/moved.h"
+#include "core/cluster/access.h"
+#include "core/cluster/moved.h"
 #include "net/daemon/log.h"
 #include "server/tasks/task_status.h"
 

@@ -1,9 +1,9 @@
 #include "server/daemon/status.h"
 
-#include "client/health/lost.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "core/text/json_writer.h"
-#include "core/time_units.h"
+#include "reconfig/health/lost.h"
 #include "server/replica/keep.h"
 #include "server/replica/recognition.h"
 

@@ -2,7 +2,7 @@
 
 #include "client/lib/handle.h"
 #include "client/lib/moved.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
 

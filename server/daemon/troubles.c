@@ -1,6 +1,6 @@
 #include "server/daemon/troubles.h"
 
-#include "core/compaction.h"
+#include "core/cluster/compaction.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 #include "server/daemon/watch_driver.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 /* Reads and the writer's replies wait for this long at most, and for one more page. */
 #define TURN_NS UINT64_C(1000000)

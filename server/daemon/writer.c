@@ -1,6 +1,6 @@
 #include "server/daemon/writer.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 
 #include <stdatomic.h>

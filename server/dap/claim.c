@@ -1,6 +1,6 @@
 #include "server/dap/claim.h"
 
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "core/plant.h"
 #include "server/dap/list.h"
 

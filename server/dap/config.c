@@ -1,8 +1,8 @@
 #include "server/dap/config.h"
 
 #include "client/dap/config.h"
-#include "core/check.h"
-#include "core/map.h"
+#include "core/base/check.h"
+#include "core/cluster/map.h"
 #include "core/plant.h"
 #include "server/dap/serial.h"
 

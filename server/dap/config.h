@@ -14,7 +14,7 @@
 #ifndef SERVER_DAP_CONFIG_H
 #define SERVER_DAP_CONFIG_H
 
-#include "core/shard_table.h"
+#include "core/cluster/shard_table.h"
 #include "server/dap/answer.h"
 
 /** The side effects of an answer. */

@@ -2,8 +2,8 @@
 
 #include "codec/checksum.h"
 #include "codec/codec.h"
-#include "core/check.h"
-#include "core/handoffs.h"
+#include "core/base/check.h"
+#include "core/cluster/handoffs.h"
 #include "core/plant.h"
 #include "server/dap/list.h"
 

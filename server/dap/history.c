@@ -4,9 +4,9 @@
  */
 #include "server/dap/history.h"
 
-#include "core/check.h"
-#include "core/history_page.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/history_page.h"
 #include "server/dap/config.h"
 
 #include <inttypes.h>

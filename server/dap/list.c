@@ -5,9 +5,9 @@
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
-#include "core/compaction.h"
-#include "core/floor.h"
-#include "core/lineage.h"
+#include "core/cluster/compaction.h"
+#include "core/cluster/floor.h"
+#include "core/register/lineage.h"
 #include "server/dap/claim.h"
 #include "server/store/record.h"
 

@@ -1,6 +1,6 @@
 #include "server/dap/serial.h"
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 
 #define SERIAL_NAME "map.serial"
 

@@ -1,8 +1,8 @@
 #include "server/dap/transfer.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/cluster/rescue.h"
 #include "core/plant.h"
-#include "core/rescue.h"
 #include "server/dap/claim.h"
 #include "server/dap/handoff.h"
 #include "server/dap/list.h"

@@ -8,7 +8,7 @@
  * (S3). Only past the hard limits of entries and bytes does the paper's rule apply.
  */
 #include "core/ablation.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/plant.h"
 #include "server/dap/list.h"
 

@@ -1,6 +1,6 @@
 #include "server/replica/allow_sync.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 #include "server/replica/amendment.h"
 

@@ -4,7 +4,7 @@
 #ifndef SERVER_REPLICA_AMENDMENT_H
 #define SERVER_REPLICA_AMENDMENT_H
 
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 
 /**
  * allow_merge(), except that keys unknown to `list` are left out if the result would be too large; `*is_partial` is

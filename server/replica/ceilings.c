@@ -5,8 +5,8 @@
  * A host's encoded bounds are its id as a text, and then for each bound the shard, the configuration's id, and z.
  */
 #include "codec/checksum.h"
-#include "core/bytes.h"
-#include "core/minmax.h"
+#include "core/base/bytes.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 #include "server/replica/engine.h"
 

@@ -1,7 +1,7 @@
 #include "server/replica/config_snapshot.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "server/dap/config.h"
 #include "server/replica/keep.h"
 #include "server/replica/registration.h"

@@ -8,9 +8,9 @@
 #ifndef SERVER_REPLICA_CONFIG_SNAPSHOT_H
 #define SERVER_REPLICA_CONFIG_SNAPSHOT_H
 
-#include "core/cluster_settings.h"
-#include "core/map.h"
-#include "core/shard_table.h"
+#include "core/cluster/cluster_settings.h"
+#include "core/cluster/map.h"
+#include "core/cluster/shard_table.h"
 #include "server/store/store.h"
 
 #include <stdatomic.h>

@@ -2,7 +2,7 @@
  * A host's memberships: loaded from the store at each start, created from genesis or by JOIN, and retired by FINALIZE
  * (docs/internals/protocol.md, "Changing the configuration"). A retired configuration must never be recreated empty.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/dap/answer.h"
 #include "server/dap/config.h"
 #include "server/dap/history.h"

@@ -5,7 +5,7 @@
 #ifndef SERVER_REPLICA_CONTACTS_H
 #define SERVER_REPLICA_CONTACTS_H
 
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 #include "server/replica/config_snapshot.h"
 
 /** Used only by fence.c. */

@@ -14,7 +14,7 @@
 #ifndef SERVER_REPLICA_FENCE_H
 #define SERVER_REPLICA_FENCE_H
 
-#include "core/access.h"
+#include "core/cluster/access.h"
 #include "server/replica/contacts.h"
 
 /* How long a new number waits for a commit that is made anyway. It leaves the disk 100 ms of half a second. */

@@ -1,8 +1,8 @@
 #include "server/replica/guard.h"
 
-#include "core/grant_limits.h"
-#include "core/key.h"
+#include "core/cluster/grant_limits.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #ifndef SERVER_REPLICA_GUARD_H
 #define SERVER_REPLICA_GUARD_H
 
-#include "core/map.h"
+#include "core/cluster/map.h"
 #include "core/message.h"
 
 /** DENIAL_NONE, DENIAL_ROLE or DENIAL_PREFIX. `map` is the host's copy, which has the names of the pools; or NULL. */

@@ -21,7 +21,7 @@
 #ifndef SERVER_REPLICA_HEARTBEAT_H
 #define SERVER_REPLICA_HEARTBEAT_H
 
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "server/replica/allow_sync.h"
 #include "server/replica/fence.h"
 #include "server/replica/map_sync.h"

@@ -1,7 +1,7 @@
 #include "server/replica/hints.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/replica/keep.h"
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "server/dap/config.h"
 #include "server/dap/serial.h"
 #include "server/replica/replica.h"

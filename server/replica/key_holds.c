@@ -1,9 +1,9 @@
 #include "server/replica/key_holds.h"
 
-#include "core/key.h"
-#include "core/map.h"
-#include "core/minmax.h"
-#include "core/time_units.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 #include "server/replica/memberships.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef SERVER_REPLICA_NOTE_H
 #define SERVER_REPLICA_NOTE_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/message.h"
 
 /**

@@ -1,6 +1,6 @@
 #include "server/replica/numbers.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

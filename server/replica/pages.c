@@ -1,10 +1,10 @@
 /*
- * Answers a listing with one page of keys (core/key_page.h). A worker asks only for its parts, and gets the fragments
- * of small values with them (docs/internals/protocol.md, "The transfer").
+ * Answers a listing with one page of keys (core/register/key_page.h). A worker asks only for its parts, and gets the
+ * fragments of small values with them (docs/internals/protocol.md, "The transfer").
  */
-#include "core/key.h"
-#include "core/key_page.h"
-#include "core/summary.h"
+#include "core/register/key.h"
+#include "core/register/key_page.h"
+#include "core/register/summary.h"
 #include "server/replica/engine.h"
 
 #include <string.h>

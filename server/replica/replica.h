@@ -21,7 +21,7 @@
 #ifndef SERVER_REPLICA_REPLICA_H
 #define SERVER_REPLICA_REPLICA_H
 
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 #include "core/message.h"
 #include "server/replica/config_snapshot.h"
 #include "server/replica/suspects.h"

@@ -5,8 +5,8 @@
 #ifndef SERVER_REPLICA_RETURNS_H
 #define SERVER_REPLICA_RETURNS_H
 
-#include "core/config.h"
-#include "core/key.h"
+#include "core/cluster/config.h"
+#include "core/register/key.h"
 
 #include <string.h>
 

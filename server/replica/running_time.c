@@ -4,10 +4,10 @@
  */
 #include "server/replica/running_time.h"
 
-#include "core/bytes.h"
-#include "core/minmax.h"
+#include "core/base/bytes.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/plant.h"
-#include "core/time_units.h"
 #include "server/replica/engine.h"
 
 #define BEAT_NS (100 * MS)

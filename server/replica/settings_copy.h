@@ -2,7 +2,7 @@
 #ifndef SERVER_REPLICA_SETTINGS_COPY_H
 #define SERVER_REPLICA_SETTINGS_COPY_H
 
-#include "core/cluster_settings.h"
+#include "core/cluster/cluster_settings.h"
 #include "server/replica/replica.h"
 
 /** Its name among the store's host-wide values. */

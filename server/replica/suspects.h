@@ -5,8 +5,8 @@
 #ifndef SERVER_REPLICA_SUSPECTS_H
 #define SERVER_REPLICA_SUSPECTS_H
 
-#include "core/buffer.h"
-#include "core/code.h"
+#include "core/base/buffer.h"
+#include "core/cluster/code.h"
 #include "core/limits.h"
 
 #include <stdatomic.h>

@@ -1,7 +1,7 @@
 #include "server/replica/sweep.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 
 #include <stdlib.h>

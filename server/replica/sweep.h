@@ -8,8 +8,8 @@
 #ifndef SERVER_REPLICA_SWEEP_H
 #define SERVER_REPLICA_SWEEP_H
 
-#include "core/buffer.h"
-#include "core/tag.h"
+#include "core/base/buffer.h"
+#include "core/register/tag.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

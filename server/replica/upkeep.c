@@ -2,8 +2,8 @@
  * A host's background work: dropping superseded entries, and deleting retired configurations. Each tick
  * does a bounded amount, so that it never delays requests for long.
  */
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 #include "server/dap/history.h"
 #include "server/dap/list.h"

@@ -1,8 +1,8 @@
 #include "server/replica/watch_report.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 #include "server/dap/config.h"
 #include "server/replica/engine.h"
 

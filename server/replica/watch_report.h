@@ -4,7 +4,7 @@
 #ifndef SERVER_REPLICA_WATCH_REPORT_H
 #define SERVER_REPLICA_WATCH_REPORT_H
 
-#include "core/watch_page.h"
+#include "core/register/watch_page.h"
 #include "server/replica/hints.h"
 #include "server/replica/watchers.h"
 

@@ -1,6 +1,6 @@
 #include "server/replica/watchers.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/replica/engine.h"
 #include "server/replica/watch_report.h"
 

@@ -1,9 +1,9 @@
 #include "server/replica/write_queue.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/plant.h"
-#include "core/time_units.h"
 
 enum {
     /* A short commit lasts this long. On a disk with slow flushes, it lasts so many times the shortest commit. */

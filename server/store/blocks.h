@@ -15,7 +15,7 @@
 #ifndef SERVER_STORE_BLOCKS_H
 #define SERVER_STORE_BLOCKS_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <stdbool.h>
 

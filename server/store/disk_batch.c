@@ -1,6 +1,6 @@
 #include "server/store/disk_batch.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <errno.h>
 #include <linux/aio_abi.h>

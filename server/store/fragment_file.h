@@ -13,7 +13,7 @@
 #ifndef SERVER_STORE_FRAGMENT_FILE_H
 #define SERVER_STORE_FRAGMENT_FILE_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 #include "server/store/blocks.h"
 #include "server/store/disk_batch.h"
 #include "server/store/store.h"

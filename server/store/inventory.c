@@ -1,8 +1,8 @@
 #include "server/store/inventory.h"
 
-#include "core/array.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "server/store/record.h"
 #include "server/store/share.h"
 #include "server/store/timers.h"

@@ -1,8 +1,8 @@
 #include "server/store/memtable.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 #include <stdalign.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 #include "server/store/record.h"
 
 #include "codec/checksum.h"
-#include "core/bytes.h"
-#include "core/check.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
 
 #include <string.h>
 
@@ -197,7 +197,8 @@ size_t register_head_encode(struct slice key, const struct stored_register *from
 
 /* ---------------------------------------------------------------- decoding a register */
 
-/* A start decodes every record. So these are inline, and do not stop at an earlier failure as core/bytes.h does. */
+/* A start decodes every record. So these are inline, and do not stop at an earlier failure as core/base/bytes.h does.
+ */
 
 static inline struct slice slice_get(struct bytes_reader *reader, uint64_t bytes)
 {

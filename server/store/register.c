@@ -7,7 +7,7 @@
 #include "server/store/store.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/backend.h"
 #include "server/store/inventory.h"
 #include "server/store/record.h"

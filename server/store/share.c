@@ -1,6 +1,6 @@
 #include "server/store/share.h"
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "core/plant.h"
 #include "server/store/record.h"
 

@@ -4,9 +4,9 @@
  */
 #include "server/store/store.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "server/store/backend.h"
 #include "server/store/record.h"
 

@@ -11,11 +11,11 @@
 #ifndef SERVER_STORE_STORE_H
 #define SERVER_STORE_STORE_H
 
-#include "core/config.h"
-#include "core/error.h"
-#include "core/key.h"
+#include "core/base/error.h"
+#include "core/cluster/config.h"
 #include "core/message.h"
-#include "core/tag.h"
+#include "core/register/key.h"
+#include "core/register/tag.h"
 
 #include <stdbool.h>
 
@@ -192,7 +192,7 @@ enum areg_error store_transfer_put(struct store_txn *txn, uint32_t slot,
 /** The first slot >= `*slot` that has one. */
 enum areg_error store_transfer_next(struct store_txn *txn, uint32_t *slot, struct stored_transfer *transfer) MUST_USE;
 
-/** The order (core/rescue.h) of a transfer that is a rescue; empty: none. It is lent like a meta value. */
+/** The order (core/cluster/rescue.h) of a transfer that is a rescue; empty: none. It is lent like a meta value. */
 enum areg_error store_rescue_order_get(struct store_txn *txn, uint32_t slot, struct slice *order) MUST_USE;
 enum areg_error store_rescue_order_put(struct store_txn *txn, uint32_t slot, struct slice order) MUST_USE;
 
@@ -310,9 +310,9 @@ enum { FRAGMENT_PROBE_COUNT_MAX = 128 };
 void store_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count);
 
 /**
- * Called for each register in the order of core/key.h; returning false stops the scan. `found` is NULL for a corrupt
- * record. In a write transaction the callback may change or delete this register. The arguments are lent until it does
- * so, or returns.
+ * Called for each register in the order of core/register/key.h; returning false stops the scan. `found` is NULL for a
+ * corrupt record. In a write transaction the callback may change or delete this register. The arguments are lent until
+ * it does so, or returns.
  */
 typedef bool store_scan_fn(struct slice key, const struct stored_register *found, void *arg);
 /** Visit the registers of a slot whose key has `prefix` and sorts after `after` (empty: from the start). It skips a

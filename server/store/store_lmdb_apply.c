@@ -10,7 +10,7 @@
  */
 #include "server/store/store_lmdb.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/store/store_lmdb_env.h"
 #include "server/store/store_lmdb_mirror.h"
 

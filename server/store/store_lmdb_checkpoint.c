@@ -4,10 +4,10 @@
  */
 #include "server/store/store_lmdb.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "server/store/store_lmdb_directory.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/store/store_lmdb_ballast.h"
 
 #include <errno.h>

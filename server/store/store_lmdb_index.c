@@ -1,7 +1,7 @@
 #include "server/store/store_lmdb_index.h"
 
 #include "codec/checksum.h"
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "server/store/share.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/store/store_lmdb_mirror.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/fragment_file.h"
 #include "server/store/store_lmdb_directory.h"
 #include "server/store/store_lmdb_index.h"

@@ -4,7 +4,7 @@
  */
 #include "server/store/store_lmdb.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/store_lmdb_env.h"
 #include "server/store/store_lmdb_mirror.h"
 

@@ -1,6 +1,6 @@
 #include "server/store/store_lmdb_pages.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/store/backend.h"
 #include "server/store/fragment_file.h"
 

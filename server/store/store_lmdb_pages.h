@@ -8,8 +8,8 @@
 #ifndef SERVER_STORE_STORE_LMDB_PAGES_H
 #define SERVER_STORE_STORE_LMDB_PAGES_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 
 enum { PAGES_PROBLEM_BYTES = 128 };
 

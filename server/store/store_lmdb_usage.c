@@ -1,7 +1,7 @@
 /* The space of the store on disk. What is only in the log counts with an estimate of what it will take in the index. */
 #include "server/store/store_lmdb.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "server/store/store_lmdb_env.h"
 

@@ -1,7 +1,7 @@
 /* Reads the memtables and the index as one table, in which the newest version of each key counts. */
 #include "server/store/store_lmdb.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 #include "server/store/store_lmdb_env.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "server/store/store_memory.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/backend.h"
 #include "server/store/record.h"
 #include "server/store/store_memory_log.h"

@@ -6,8 +6,8 @@
  */
 #include "server/store/timers.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "server/store/record.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "server/store/treap.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

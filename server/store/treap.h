@@ -7,7 +7,7 @@
 #ifndef SERVER_STORE_TREAP_H
 #define SERVER_STORE_TREAP_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 #include "server/store/wal.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/store/fragment_file.h"
 
 #include <errno.h>

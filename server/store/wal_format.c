@@ -1,8 +1,8 @@
 #include "server/store/wal_format.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "server/store/record.h"
 
 #include <string.h>

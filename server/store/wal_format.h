@@ -9,7 +9,7 @@
 #ifndef SERVER_STORE_WAL_FORMAT_H
 #define SERVER_STORE_WAL_FORMAT_H
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "server/store/memtable.h"
 
 enum {

@@ -1,6 +1,6 @@
 #include "server/store/wal_replay.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,1 +1,1 @@
-areg_folder(PLANTED LIBRARIES areg_server_replica areg_client_map areg_client_call areg_client_placement areg_core_text)
+areg_folder(PLANTED LIBRARIES areg_server_replica areg_client_map areg_client_call areg_reconfig_placement)

@@ -4,12 +4,12 @@
  * usually one acts; two at once are safe, like two admins.
  */
 #include "client/map/job.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/compaction.h"
-#include "core/copies.h"
-#include "core/error.h"
-#include "core/time_units.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/error.h"
+#include "core/base/time_units.h"
+#include "core/cluster/compaction.h"
+#include "core/cluster/copies.h"
 #include "server/store/record.h"
 #include "server/tasks/places.h"
 #include "server/tasks/task.h"

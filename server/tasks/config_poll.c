@@ -1,6 +1,6 @@
 #include "server/tasks/config_poll.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/tasks/places.h"
 
 #include <string.h>

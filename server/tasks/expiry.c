@@ -11,12 +11,12 @@
  * its own that do wait. A shard whose last operation has timed out is *silent*, and gets one *probe* at a time.
  */
 #include "client/txn/txn.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
+#include "core/cluster/shard_table.h"
 #include "core/plant.h"
-#include "core/shard_table.h"
-#include "core/time_units.h"
+#include "core/register/key.h"
 #include "server/tasks/collection.h"
 #include "server/tasks/places.h"
 #include "server/tasks/sweeper.h"

@@ -1,5 +1,5 @@
 /* Counts the registers that a host lacks, and keeps some of their keys as examples. */
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "server/tasks/task_status.h"
 
 void lacks_add(struct lacks *lacks, enum lack_kind lack, struct slice key, uint64_t tag_sum)

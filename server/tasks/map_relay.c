@@ -2,7 +2,7 @@
  * The task that keeps two copies of the map alike: the host's stored one, and that of the engine that all tasks use. So
  * a map that any task reads or writes is stored, and greetings spread it from there (server/replica/map_sync.h).
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/replica/map_sync.h"
 #include "server/tasks/task.h"
 

@@ -3,13 +3,13 @@
  * (docs/internals/repair.md). It decides when to survey each configuration (survey.h), runs the repairs (repair.h), and
  * counts what remains (ward.h). If it is asked, it surveys all configurations at once.
  */
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "server/replica/suspects.h"
 #include "server/tasks/places.h"
 #include "server/tasks/ward.h"
 
-#include "core/backoff.h"
-#include "core/check.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
 
 #include <stdlib.h>
 #include <string.h>

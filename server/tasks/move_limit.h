@@ -8,8 +8,8 @@
 #ifndef SERVER_TASKS_MOVE_LIMIT_H
 #define SERVER_TASKS_MOVE_LIMIT_H
 
+#include "core/base/minmax.h"
 #include "core/limits.h"
-#include "core/minmax.h"
 
 /* A move has queued if it takes this much longer than twice the fastest one. */
 #define MOVE_QUEUED_NS UINT64_C(50000000)

@@ -5,8 +5,8 @@
 #ifndef SERVER_TASKS_PLACES_H
 #define SERVER_TASKS_PLACES_H
 
-#include "core/check.h"
-#include "core/map.h"
+#include "core/base/check.h"
+#include "core/cluster/map.h"
 
 /** A table needs this many entries besides its shared places. The map's shard counts as a pool. */
 enum { PLACES_OWN_COUNT = POOL_COUNT_MAX + 1 };

@@ -6,10 +6,10 @@
  * that have left and pools that were deleted out of the map, and gives the map the copies that an outage has cost it.
  */
 #include "client/map/job.h"
-#include "client/placement/map_edit.h"
-#include "core/check.h"
-#include "core/map_pools.h"
-#include "core/time_units.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
+#include "reconfig/placement/map_edit.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
 

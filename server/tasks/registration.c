@@ -4,7 +4,7 @@
  * answer"). All members of a pool may lose their disks, so the task also asks the hosts outside the pool.
  */
 #include "server/replica/registration.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/tasks/config_poll.h"
 #include "server/tasks/places.h"
 

@@ -3,8 +3,8 @@
  * may be the only copy until a quorum of the shard's latest configuration has answered a listing. With LDR that shows
  * only the directories, so the task also reads one value.
  */
-#include "core/check.h"
-#include "core/key_page.h"
+#include "core/base/check.h"
+#include "core/register/key_page.h"
 #include "server/tasks/config_poll.h"
 
 /* An admin who has forgotten --accept-data gets this long to stop the host. */

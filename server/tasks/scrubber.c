@@ -3,9 +3,9 @@
  * mender (docs/internals/repair.md). Its position is on the host's disk, so a restart does not make it begin again. If
  * it is asked, it begins a scrub at once, also if one is running.
  */
-#include "core/bytes.h"
-#include "core/check.h"
-#include "core/time_units.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "server/store/record.h"
 #include "server/tasks/task.h"
 

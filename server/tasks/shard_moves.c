@@ -1,13 +1,13 @@
 #include "server/tasks/shard_moves.h"
 
-#include "client/placement/map_edit.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/copies.h"
-#include "core/map_pools.h"
-#include "core/minmax.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
+#include "core/cluster/copies.h"
+#include "core/cluster/map_pools.h"
 #include "core/plant.h"
-#include "core/time_units.h"
+#include "reconfig/placement/map_edit.h"
 
 #include <inttypes.h>
 #include <stdio.h>

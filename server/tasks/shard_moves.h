@@ -12,8 +12,8 @@
 #define SERVER_TASKS_SHARD_MOVES_H
 
 #include "client/engine/client.h"
-#include "client/health/member_state.h"
-#include "core/shard_table.h"
+#include "core/cluster/shard_table.h"
+#include "reconfig/health/member_state.h"
 #include "server/tasks/task_status.h"
 
 /* So many changes run at a time, and as many looks and sweeps. That leaves room in the engine for the other tasks. */

@@ -1,6 +1,6 @@
 #include "server/tasks/survey.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/dap/handoff.h"
 
 #include <string.h>

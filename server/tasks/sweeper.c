@@ -1,9 +1,9 @@
 #include "server/tasks/sweeper.h"
 
 #include "client/call/object/hold.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 #include "server/replica/keep.h"
 #include "server/tasks/collection.h"
 #include "server/tasks/shard_moves.h"

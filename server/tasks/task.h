@@ -6,7 +6,7 @@
 #define SERVER_TASKS_TASK_H
 
 #include "client/engine/client.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
 #include "server/replica/returns.h"

@@ -2,8 +2,8 @@
 #ifndef SERVER_TASKS_TASK_STATUS_H
 #define SERVER_TASKS_TASK_STATUS_H
 
-#include "core/buffer.h"
-#include "core/code.h"
+#include "core/base/buffer.h"
+#include "core/cluster/code.h"
 #include "core/limits.h"
 
 #include <stdbool.h>

@@ -8,10 +8,10 @@
  * Small values come with their page of keys, and are moved as a batch: one packet and one commit for each member.
  */
 #include "client/map/job.h"
-#include "core/backoff.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/rescue.h"
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/cluster/rescue.h"
+#include "core/register/key.h"
 #include "server/tasks/config_poll.h"
 #include "server/tasks/move_limit.h"
 #include "server/tasks/places.h"

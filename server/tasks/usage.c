@@ -3,9 +3,9 @@
  * counters for each shard would cost every write. So this reads the records again whenever the totals have changed, and
  * rests in between.
  */
-#include "core/lineage.h"
-#include "core/summary.h"
-#include "core/time_units.h"
+#include "core/base/time_units.h"
+#include "core/register/lineage.h"
+#include "core/register/summary.h"
 #include "server/tasks/task.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/tasks/ward.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 uint64_t lacks_total(const uint64_t counts[LACK_COUNT])

@@ -3,7 +3,7 @@
  * (docs/internals/protocol.md, "Limited roles"). It stores only what it has read from hosts, never anything from a
  * request.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/plant.h"
 #include "server/tasks/places.h"
 #include "server/tasks/task.h"

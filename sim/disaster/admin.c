@@ -1,10 +1,10 @@
 #include "sim/disaster/admin.h"
 
-#include "client/health/findings.h"
-#include "core/backoff.h"
-#include "core/map_pools.h"
+#include "core/base/backoff.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/append.h"
-#include "reconfig/run/cluster_status.h"
+#include "reconfig/health/findings.h"
+#include "reconfig/run/status/cluster_status.h"
 #include "sim/disaster/commands.h"
 #include "sim/inside.h"
 

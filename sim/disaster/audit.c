@@ -1,9 +1,9 @@
 #include "sim/disaster/audit.h"
 
 #include "codec/checksum.h"
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "core/text/append.h"
-#include "reconfig/run/cluster_status.h"
+#include "reconfig/run/status/cluster_status.h"
 #include "sim/disaster/commands.h"
 #include "sim/fragments.h"
 #include "sim/inside.h"

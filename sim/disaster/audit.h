@@ -8,7 +8,7 @@
 #ifndef SIM_DISASTER_AUDIT_H
 #define SIM_DISASTER_AUDIT_H
 
-#include "core/map.h"
+#include "core/cluster/map.h"
 
 struct sim;
 

@@ -1,12 +1,12 @@
 #include "sim/disaster/commands.h"
 
-#include "reconfig/run/apply.h"
-#include "reconfig/run/cluster_status.h"
-#include "reconfig/run/host_command.h"
-#include "reconfig/run/pool_command.h"
-#include "reconfig/run/rescue.h"
-#include "reconfig/run/resume.h"
-#include "reconfig/run/scrubbing.h"
+#include "reconfig/run/change/apply.h"
+#include "reconfig/run/change/resume.h"
+#include "reconfig/run/map/host_command.h"
+#include "reconfig/run/map/pool_command.h"
+#include "reconfig/run/recovery/rescue.h"
+#include "reconfig/run/recovery/scrubbing.h"
+#include "reconfig/run/status/cluster_status.h"
 #include "sim/inside.h"
 
 /* The --timeout of `status` and of the other commands, and the time after which the admin kills a command. */

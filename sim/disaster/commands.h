@@ -5,10 +5,10 @@
 #ifndef SIM_DISASTER_COMMANDS_H
 #define SIM_DISASTER_COMMANDS_H
 
-#include "core/exit_code.h"
-#include "core/rescue.h"
+#include "core/base/exit_code.h"
+#include "core/cluster/rescue.h"
 #include "reconfig/plan/change.h"
-#include "reconfig/run/advised_command.h"
+#include "reconfig/run/status/advised_command.h"
 
 struct cluster_status;
 struct sim;

@@ -1,7 +1,7 @@
 #include "sim/disaster/fates.h"
 
-#include "core/key.h"
-#include "core/lineage.h"
+#include "core/register/key.h"
+#include "core/register/lineage.h"
 #include "sim/fragments.h"
 #include "sim/inside.h"
 #include "sim/subjects/transaction_log.h"

@@ -10,7 +10,7 @@
 #ifndef SIM_DISASTER_FATES_H
 #define SIM_DISASTER_FATES_H
 
-#include "core/rescue.h"
+#include "core/cluster/rescue.h"
 #include "sim/sim.h"
 
 struct sequence;

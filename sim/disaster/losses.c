@@ -1,6 +1,6 @@
 #include "sim/disaster/losses.h"
 
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "sim/fragments.h"
 #include "sim/inside.h"
 

@@ -8,7 +8,7 @@
 #ifndef SIM_DISASTER_LOSSES_H
 #define SIM_DISASTER_LOSSES_H
 
-#include "core/rescue.h"
+#include "core/cluster/rescue.h"
 #include "sim/disaster/fates.h"
 #include "sim/sim.h"
 

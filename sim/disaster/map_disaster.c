@@ -2,7 +2,7 @@
  * The disaster of a run with a map (docs/research/simulator.md, "Disasters"). It strikes at the end of the run, when
  * clients are idle, but the hosts may be rebalancing. admin.c recovers from it.
  */
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "sim/disaster/admin.h"
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"

@@ -1,6 +1,6 @@
 #include "sim/disaster/untracked.h"
 
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>

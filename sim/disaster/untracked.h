@@ -5,7 +5,7 @@
 #ifndef SIM_DISASTER_UNTRACKED_H
 #define SIM_DISASTER_UNTRACKED_H
 
-#include "core/summary.h"
+#include "core/register/summary.h"
 
 struct sim;
 

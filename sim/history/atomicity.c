@@ -1,9 +1,9 @@
 #include "sim/history/atomicity.h"
 
-#include "core/array.h"
-#include "core/check.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 #include "sim/history/value_order.h"
 #include "sim/history/version_order.h"
 

@@ -11,7 +11,7 @@
 #ifndef SIM_HISTORY_ATOMICITY_H
 #define SIM_HISTORY_ATOMICITY_H
 
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 #include "sim/history/clocks.h"
 #include "sim/history/serial_order.h"
 

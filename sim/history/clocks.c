@@ -1,8 +1,8 @@
 #include "sim/history/clocks.h"
 
-#include "core/array.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 
 /* A round extends each chain by a reading. Bounds are true after any number of rounds, and usually final after four. */
 enum { ROUNDS_MAX = 64 };

@@ -1,7 +1,7 @@
 #include "sim/history/dependency_graph.h"
 
-#include "core/array.h"
-#include "core/check.h"
+#include "core/base/array.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

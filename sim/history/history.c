@@ -1,7 +1,7 @@
 #include "sim/history/history.h"
 
-#include "core/check.h"
-#include "core/floor.h"
+#include "core/base/check.h"
+#include "core/cluster/floor.h"
 #include "core/text/json_reader.h"
 #include "core/text/json_writer.h"
 

@@ -10,9 +10,9 @@
 #ifndef SIM_HISTORY_HISTORY_H
 #define SIM_HISTORY_HISTORY_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 #include "core/limits.h"
-#include "core/tag.h"
+#include "core/register/tag.h"
 #include "core/text/json_writer.h"
 
 #include <stdio.h>

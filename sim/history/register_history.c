@@ -1,6 +1,6 @@
 #include "sim/history/register_history.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 void register_finding_leave_out(struct register_finding *finding, size_t count, uint32_t a, uint32_t b)
 {

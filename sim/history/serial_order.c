@@ -1,7 +1,7 @@
 #include "sim/history/serial_order.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "sim/history/dependency_graph.h"
 
 #include <stdlib.h>

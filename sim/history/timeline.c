@@ -1,6 +1,6 @@
 #include "sim/history/timeline.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/json_writer.h"
 
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 #include "sim/history/version_order.h"
 
-#include "core/check.h"
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 
 #include <stdlib.h>
 

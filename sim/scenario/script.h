@@ -12,7 +12,7 @@
 #define SIM_SCENARIO_SCRIPT_H
 
 #include "client/engine/client.h"
-#include "core/config.h"
+#include "core/cluster/config.h"
 #include "core/plant.h"
 
 /* These limits are far above the needs of a readable scenario. */

@@ -1,6 +1,6 @@
 #include "sim/study/study.h"
 
-#include "core/footprint.h"
+#include "core/cluster/footprint.h"
 #include "sim/study/layout.h"
 #include "sim/study/study_inside.h"
 #include "sim/study/study_words.h"

@@ -16,8 +16,8 @@
 
 #include "client/engine/client.h"
 #include "core/ablation.h"
-#include "core/config.h"
-#include "core/random.h"
+#include "core/base/random.h"
+#include "core/cluster/config.h"
 
 #include <stdio.h>
 
@@ -183,7 +183,7 @@ struct study_report {
 
     /* At the end. */
     uint64_t stored_bytes_rest; /* fragment bytes on all hosts together */
-    uint64_t disk_bytes_rest;   /* what real hosts would use for these registers (core/footprint.h) */
+    uint64_t disk_bytes_rest;   /* what real hosts would use for these registers (core/cluster/footprint.h) */
     uint64_t moved_bytes;       /* fragment bytes that transfers sent or received over the network */
     uint64_t moved_count;       /* registers moved */
     uint64_t admin_bytes;       /* fragment bytes that passed through the admin's machine */

@@ -1,8 +1,8 @@
 #include "sim/subjects/access.h"
 
 #include "codec/checksum.h"
-#include "core/grant_limits.h"
-#include "core/lineage.h"
+#include "core/cluster/grant_limits.h"
+#include "core/register/lineage.h"
 #include "server/replica/guard.h"
 #include "sim/inside.h"
 

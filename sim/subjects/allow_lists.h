@@ -5,8 +5,8 @@
 #ifndef SIM_SUBJECTS_ALLOW_LISTS_H
 #define SIM_SUBJECTS_ALLOW_LISTS_H
 
-#include "core/allow.h"
-#include "core/map.h"
+#include "core/cluster/allow.h"
+#include "core/cluster/map.h"
 #include "sim/sim.h"
 
 struct sim;

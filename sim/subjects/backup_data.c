@@ -19,7 +19,7 @@ enum { LEASE_MS = 30, FINAL_TIMEOUT_MS = 120 * 1000, RECORD_BYTES_MAX = 96 };
 enum { OBJECT_GROWTH_BYTES = 6 };
 
 static const char *const key_names[SITE_KEY_COUNT] = {"b/a", "b/k", "b/log0", "b/m/1", "b/z"};
-/* The inner registers of the second log do not follow its head in a listing (core/key.h). */
+/* The inner registers of the second log do not follow its head in a listing (core/register/key.h). */
 #define TEN "0123456789"
 #define FIFTY TEN TEN TEN TEN TEN
 static const char *const log_names[] = {"b/log", "b/log" FIFTY FIFTY FIFTY FIFTY FIFTY FIFTY FIFTY FIFTY FIFTY FIFTY};

@@ -9,7 +9,7 @@
  * Other faults begin only just before the strike: exports under faults take long, and the runs without a disaster
  * have them. The application is stopped from the strike until the end, as the manual demands.
  */
-#include "core/key.h"
+#include "core/register/key.h"
 #include "sim/disaster/admin.h"
 #include "sim/disaster/commands.h"
 #include "sim/disaster/untracked.h"

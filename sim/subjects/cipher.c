@@ -1,8 +1,8 @@
 #include "sim/subjects/cipher.h"
 
-#include "core/check.h"
-#include "core/key.h"
-#include "core/random.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
+#include "core/register/key.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "sim/subjects/decisions.h"
 
 #include "codec/checksum.h"
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"
 

@@ -6,8 +6,8 @@
 #ifndef SIM_SUBJECTS_DECISIONS_H
 #define SIM_SUBJECTS_DECISIONS_H
 
+#include "core/cluster/quorum.h"
 #include "core/message.h"
-#include "core/quorum.h"
 #include "sim/acceptances.h"
 
 struct client_done;

@@ -2,7 +2,7 @@
  * The admins of a run with a map. Like a command of areg-reconfig, each reads the map, founds it if necessary, and
  * writes an edit; the hosts do the rest. Admins act concurrently, and may die at any step.
  */
-#include "client/placement/map_edit.h"
+#include "reconfig/placement/map_edit.h"
 #include "sim/disaster/admin.h"
 #include "sim/inside.h"
 

@@ -5,7 +5,7 @@
 #ifndef SIM_SUBJECTS_FLOORS_H
 #define SIM_SUBJECTS_FLOORS_H
 
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 
 struct sim;
 struct sim_op;

@@ -1,6 +1,6 @@
 #include "sim/subjects/handoffs.h"
 
-#include "core/handoffs.h"
+#include "core/cluster/handoffs.h"
 #include "sim/inside.h"
 
 /* A member that has lost its disk or its record, or may have deleted a retired one, may have had anything. */

@@ -2,7 +2,7 @@
 #ifndef SIM_SUBJECTS_HANDOFFS_H
 #define SIM_SUBJECTS_HANDOFFS_H
 
-#include "core/tag.h"
+#include "core/register/tag.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 #include "sim/subjects/instants.h"
 
 #include "client/backup/reader.h"
-#include "core/floor.h"
-#include "core/key.h"
+#include "core/cluster/floor.h"
+#include "core/register/key.h"
 #include "sim/inside.h"
 #include "sim/subjects/backups.h"
 #include "sim/subjects/transaction_log.h"

@@ -1,8 +1,8 @@
 #include "sim/subjects/listings.h"
 
 #include "codec/checksum.h"
-#include "core/grant_limits.h"
-#include "core/key.h"
+#include "core/cluster/grant_limits.h"
+#include "core/register/key.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>

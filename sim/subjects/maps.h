@@ -10,7 +10,7 @@
 #define SIM_SUBJECTS_MAPS_H
 
 #include "client/map/job.h"
-#include "core/quorum.h"
+#include "core/cluster/quorum.h"
 #include "sim/sim.h"
 
 struct sim_caller;

@@ -2,8 +2,8 @@
  * The simulator is a learner of every register of the object pool: it sees each version leave its writer and reach the
  * disks, and so knows the objects at every moment, whatever the calls report.
  */
-#include "core/key.h"
-#include "core/lineage.h"
+#include "core/register/key.h"
+#include "core/register/lineage.h"
 #include "sim/fragments.h"
 #include "sim/inside.h"
 

@@ -1,8 +1,8 @@
 /*
  * Calls on objects with tiny pieces and short due times, and the checks of their results.
  */
-#include "core/key.h"
-#include "core/lineage.h"
+#include "core/register/key.h"
+#include "core/register/lineage.h"
 #include "sim/inside.h"
 #include "sim/subjects/cipher.h"
 

@@ -8,7 +8,7 @@
 #define SIM_SUBJECTS_OBJECTS_H
 
 #include "client/call/object/stored.h"
-#include "core/quorum.h"
+#include "core/cluster/quorum.h"
 #include "sim/acceptances.h"
 #include "sim/sim.h"
 #include "sim/subjects/calls.h"

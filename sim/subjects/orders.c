@@ -4,7 +4,7 @@
  */
 #include "sim/inside.h"
 
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "sim/subjects/sessions.h"
 
 #include "client/call/session.h"
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "sim/subjects/transactions.h"
 
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "sim/inside.h"
 #include "sim/subjects/transaction_log.h"
 

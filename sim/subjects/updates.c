@@ -96,7 +96,7 @@ struct names_in_use {
     } calls[SIM_CLIENT_MAX];
 };
 
-/* Hosts sort these by their digests (core/key.h). Each half of the names shares its first bytes. */
+/* Hosts sort these by their digests (core/register/key.h). Each half of the names shares its first bytes. */
 static void print_long_name(char *key, unsigned number)
 {
     static const int lengths[] = {KEY_SORT_PREFIX_BYTES + 2, KEY_SORT_RAW_BYTES_MAX, KEY_SORT_BYTES_MAX, 600,

@@ -1,8 +1,8 @@
 #include "sim/subjects/watching.h"
 
 #include "codec/checksum.h"
-#include "core/floor.h"
-#include "core/grant_limits.h"
+#include "core/cluster/floor.h"
+#include "core/cluster/grant_limits.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * machine is noisy for all of them; the ratios are what counts.
  */
 #include "codec/checksum.h"
+#include "core/base/random.h"
 #include "core/cli/file.h"
-#include "core/random.h"
 #include "server/store/store.h"
 
 #include <inttypes.h>

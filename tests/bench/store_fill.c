@@ -2,7 +2,7 @@
  * store_fill DIRECTORY PREFIX COUNT: in a data directory that no host uses, copy the register PREFIX0 of the first
  * configuration to PREFIX1 and so on, until there are COUNT. This is much faster than puts.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/store.h"
 
 #include <stdio.h>

@@ -3,10 +3,10 @@
  * not believe what a host reports. Each line has the configuration's index, the key, the tag, and the fragment's digest
  * or "damaged".
  */
-#include "core/check.h"
-#include "core/config.h"
-#include "core/digest.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/base/digest.h"
+#include "core/cluster/config.h"
+#include "core/register/key.h"
 #include "server/store/store.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
  */
 #include "client/lib/handle.h"
 #include "client/txn/txn.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 
 #include <signal.h>

@@ -3,7 +3,7 @@
  */
 #include "memory.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/unit/fixture/world.h"
 
 #include <limits.h>

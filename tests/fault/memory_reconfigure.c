@@ -4,8 +4,8 @@
  */
 #include "memory.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 #include "server/tasks/tasks.h"
 #include "tests/unit/fixture/world.h"
 

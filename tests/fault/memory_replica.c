@@ -4,7 +4,7 @@
 #include "memory.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/unit/described.h"
 #include "tests/unit/fixture/host.h"
 

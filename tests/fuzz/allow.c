@@ -1,9 +1,9 @@
 /*
  * Allow-lists. What is accepted is sorted, has no other encoding, and merges with a part of itself to the same list.
  */
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

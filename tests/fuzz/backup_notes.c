@@ -3,7 +3,7 @@
  */
 #include "client/cli/backup_folder.h"
 #include "client/cli/backup_metrics.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/cli/file.h"
 #include "tests/fuzz/fuzz.h"
 

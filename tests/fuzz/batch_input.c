@@ -2,8 +2,8 @@
 #include "client/cli/commands/batch_input.h"
 
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <unistd.h>

@@ -4,8 +4,8 @@
  */
 #include "lab/remote/channel.h"
 
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /*
  * Maps of clusters. An encoding that is accepted is the canonical one, and every shard has a configuration.
  */
-#include "core/cluster.h"
+#include "core/cluster/cluster.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

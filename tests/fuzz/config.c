@@ -1,9 +1,9 @@
 /*
  * Descriptors of configurations. An encoding that is accepted is the canonical one: encoding gives it again.
  */
-#include "core/config.h"
+#include "core/cluster/config.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)

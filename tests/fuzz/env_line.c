@@ -2,7 +2,7 @@
  * Lines of input for areg-lab env. An accepted line has only actions that exist, and says the same when it is printed
  * and read again. A refused one gets a message that fits into JSON.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/utf8.h"
 #include "lab/simulator/tenants.h"
 #include "tests/fuzz/fuzz.h"

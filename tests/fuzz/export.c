@@ -5,7 +5,7 @@
 #include "client/backup/logs.h"
 #include "client/backup/setup.h"
 #include "codec/checksum.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

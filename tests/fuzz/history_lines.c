@@ -2,7 +2,7 @@
  * Lines of a history, with their clocks. An accepted line says the same when it is printed and read again, and the
  * checkers cope with any readings.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "sim/history/atomicity.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -2,10 +2,10 @@
  * Pages of a shard's history. An accepted page is, put together again, the same bytes, and a trail accepts only the
  * descriptor that it names.
  */
-#include "core/history_page.h"
+#include "core/cluster/history_page.h"
 
-#include "core/check.h"
-#include "core/digest.h"
+#include "core/base/check.h"
+#include "core/base/digest.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /*
  * The file data.mdb of a store. Whatever it holds, the check ends, and names a problem if it refuses the file.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/store_lmdb_index.h"
 #include "tests/fuzz/fuzz.h"
 

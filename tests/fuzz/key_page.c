@@ -1,11 +1,11 @@
 /*
  * Pages of keys. What is accepted of a page is, put together again, the same bytes.
  */
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
 #include "core/limits.h"
+#include "core/register/key.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * Lines of version 2. Whatever is accepted can be sent on, and says the same when it is read again; and the packet
  * reads on behind it without a look at what was judged.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/packet.h"
 

@@ -4,9 +4,9 @@
  */
 #include "net/link/link.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
-#include "core/time_units.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
+#include "core/base/time_units.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

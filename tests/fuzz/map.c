@@ -1,7 +1,7 @@
 /* Maps. An encoding that is accepted is canonical, and the configurations that it wants can be encoded. */
-#include "core/map.h"
+#include "core/cluster/map.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_shard(const struct map *map, uint32_t shard)

@@ -3,7 +3,7 @@
  * and the pieces of a table add up to its size.
  */
 #include "client/call/object/stored.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { WALKED_COUNT_MAX = 1000 };

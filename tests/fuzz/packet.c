@@ -1,7 +1,7 @@
 #include "tests/fuzz/packet.h"
 
-#include "core/bytes.h"
-#include "core/check.h"
+#include "core/base/bytes.h"
+#include "core/base/check.h"
 #include "net/wire/seal.h"
 
 #include <string.h>

@@ -6,7 +6,7 @@
  */
 #include "server/store/record.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

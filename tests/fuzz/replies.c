@@ -1,7 +1,7 @@
 /*
  * Packets of replies. Whatever is accepted can be sent on, and says the same when it is read again.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/packet.h"
 

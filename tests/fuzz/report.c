@@ -1,7 +1,7 @@
 /*
  * Reports of commit numbers. One that is accepted gives all its items, each within the limits.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/replica/numbers.h"
 #include "tests/fuzz/fuzz.h"
 

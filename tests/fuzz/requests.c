@@ -1,8 +1,8 @@
 /*
  * Packets of requests. Whatever is accepted can be sent on, and says the same when it is read again.
  */
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/packet.h"
 

@@ -2,9 +2,9 @@
  * A body in aws-chunked, after one byte for its kind and one for the size of the cuts. The outcome does not depend on
  * the cuts. Signatures have a key of zeroes, and all signed bodies of the corpus have the same data.
  */
-#include "client/s3/protocol/chunks.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "gateway/s3/protocol/chunks.h"
 #include "tests/fuzz/fuzz.h"
 
 static enum s3_error decode(uint8_t kind, struct slice body, size_t cut_bytes, struct hasher *decoded)

@@ -2,10 +2,10 @@
  * The body of a form with the boundary "b", after one byte for the size of the cuts. The outcome does not depend on the
  * cuts. The field "policy" is judged as it is, without base64.
  */
-#include "client/s3/protocol/checksum.h"
-#include "client/s3/protocol/form_policy.h"
-#include "core/check.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "gateway/s3/protocol/checksum.h"
+#include "gateway/s3/protocol/form_policy.h"
 #include "tests/fuzz/fuzz.h"
 
 static enum s3_error decode(struct form *form, struct slice body, size_t cut_bytes, struct hasher *file)

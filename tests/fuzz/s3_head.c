@@ -2,10 +2,10 @@
  * The head of an S3 request: a line with the URI, then lines with headers. No input has a valid signature, and the
  * metadata that it stores comes back as single headers.
  */
-#include "client/s3/protocol/conditions.h"
-#include "client/s3/protocol/payload.h"
-#include "client/s3/stored.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "gateway/s3/protocol/conditions.h"
+#include "gateway/s3/protocol/payload.h"
+#include "gateway/s3/stored.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /*
  * The settings of a bucket: the input is read as a policy, as rules of both kinds, and as tags.
  */
-#include "client/s3/protocol/cors.h"
-#include "client/s3/protocol/draft.h"
-#include "client/s3/protocol/lifecycle.h"
-#include "client/s3/protocol/policy.h"
-#include "core/check.h"
+#include "core/base/check.h"
+#include "gateway/s3/protocol/cors.h"
+#include "gateway/s3/protocol/draft.h"
+#include "gateway/s3/protocol/lifecycle.h"
+#include "gateway/s3/protocol/policy.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_policy(struct slice document)

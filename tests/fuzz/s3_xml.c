@@ -1,10 +1,10 @@
 /*
  * The XML of S3 requests. The input also serves as a key: printed and read again, it is the same text in one element.
  */
-#include "client/s3/protocol/draft.h"
-#include "client/s3/protocol/xml.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/text/utf8.h"
+#include "gateway/s3/protocol/draft.h"
+#include "gateway/s3/protocol/xml.h"
 #include "tests/fuzz/fuzz.h"
 
 static enum s3_error take_any(const char *path, const char *text, void *arg)

@@ -2,14 +2,14 @@
  * The status of a host, as areg-reconfig reads it. Whatever it holds, no control character reaches the terminal, and
  * the JSON that is made from it is well-formed.
  */
-#include "client/health/findings.h"
 #include "core/text/json_writer.h"
 #include "core/text/utf8.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
+#include "reconfig/health/findings.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/client/health/reported.h"
+#include "tests/unit/reconfig/health/reported.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 
 #include "client/log/log.h"
 #include "client/log/part.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

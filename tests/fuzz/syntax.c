@@ -1,10 +1,10 @@
 /* The text of settings files. What is accepted has no syntax error for libconfig, and has no more lines than before. */
 #include "core/cli/syntax.h"
 
-#include "core/address.h"
-#include "core/check.h"
-#include "core/config.h"
-#include "core/moved.h"
+#include "core/base/check.h"
+#include "core/cluster/address.h"
+#include "core/cluster/config.h"
+#include "core/cluster/moved.h"
 #include "core/text/saved.h"
 #include "core/text/units.h"
 #include "tests/fuzz/fuzz.h"

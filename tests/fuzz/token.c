@@ -3,7 +3,7 @@
  */
 #include "client/call/session.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * commit crashes or runs on, whatever the registers hold.
  */
 #include "client/txn/intent.h"
-#include "core/check.h"
+#include "core/base/check.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { STEP_COUNT_MAX = 8 * TXN_KEY_COUNT_MAX };

@@ -2,7 +2,7 @@
  * The log of a store. The input is cut into changes, whose commits get valid heads, since no fuzzer would guess
  * those; then its first bytes damage the file. The replay ends, and names a problem if it refuses the log.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/store_memory_log.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,10 +1,10 @@
 /*
  * Pages of hints. What is accepted of a page is, put together again, the same bytes.
  */
-#include "core/watch_page.h"
+#include "core/register/watch_page.h"
 
-#include "core/check.h"
-#include "core/key.h"
+#include "core/base/check.h"
+#include "core/register/key.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

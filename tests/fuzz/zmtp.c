@@ -3,7 +3,7 @@
  */
 #include "net/socket/zmtp.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/limits.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -26,7 +26,7 @@ def prefix_of(against: str) -> Path:
         tree.mkdir(parents=True)
         run(*git, "archive", "-o", tree / "source.tar", revision)
         run("tar", "-xf", tree / "source.tar", "-C", tree)
-        gateway = ["areg-s3"] if (tree / "client/s3").is_dir() else []
+        gateway = ["areg-s3"] if (tree / "gateway").is_dir() or (tree / "client/s3").is_dir() else []
         run(tree / "scripts/build.sh", "release", "aregd", "areg", "areg-lab", "areg-reconfig", *gateway)
         is_whole.touch()
     return tree / "build/release"

@@ -24,10 +24,12 @@ import sys
 
 from lint_cache import LintCache
 
-TOP_ORDER = "core codec net client server reconfig sim lab".split()
+# reconfig/ stands twice: hosts use its first folders, too.
+TOP_ORDER = "core codec net client reconfig server reconfig gateway sim lab".split()
 TOP_FOLDERS = {*TOP_ORDER, "configs", "docs", "include", "python", "scripts", "tests"}
 # Folders that may use a clock, socket, thread or file. All others are pure: bytes and state in, bytes and state out.
-DRIVER_FOLDERS = r"core/os|net/socket|net/server|client/s3|lab|.*/(lib|cli|daemon|commands)"
+DRIVER_FOLDERS = r"core/os|net/socket|net/server|gateway|lab|.*/(lib|cli|daemon|commands)"
+GATEWAY_INCLUDES = r"core|net/(crypto|daemon)|client/cli|reconfig/"
 PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h stdalign.h stdarg.h stdatomic.h
     stdbool.h stddef.h stdint.h stdio.h stdlib.h string.h""".split())
 # These load the cipher's library, read key files, and draw random numbers.
@@ -38,10 +40,10 @@ STORE_DISK_FILES = r"server/store/((store_lmdb\w*|fragment_file|disk_batch|wal)\
 LIBRARY_HEADERS = [
     (r"net/crypto/.*", r"sodium(/\w+)?\.h"),
     (SECURE_IMPURE_FILES, r".*"),
-    (r"core/buffer\.c", r"sanitizer/asan_interface\.h"),
+    (r"core/base/buffer\.c", r"sanitizer/asan_interface\.h"),
     (r"server/store/memtable\.c", r"sys/mman\.h"),
-    (r"core/digest\.c", r"sodium/crypto_generichash\.h"),
-    (r"core/key\.c", r"sodium/crypto_shorthash\.h"),
+    (r"core/base/digest\.c", r"sodium/crypto_generichash\.h"),
+    (r"core/register/key\.c", r"sodium/crypto_shorthash\.h"),
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
     (r"net/wire/seal\.c", r"xxhash\.h"),
     (r"net/wire/.*", r"msgpack(/\w+)?\.h"),
@@ -62,7 +64,7 @@ IMPURE_FILES = [
     STORE_DISK_FILES,
     r"server/store/memtable\.c",  # maps huge pages
     r"sim/reports\.c",  # includes the table of metrics, whose struct has figures of the daemon
-    r"core/check\.c",  # says which claim failed before it aborts
+    r"core/base/check\.c",  # says which claim failed before it aborts
     r"core/text/(escape|json_writer)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
     r"sim/trace\.c|sim/scenario/scenario\.c",  # the same
     r"sim/scenario/script\.c",  # reads the scenario's file
@@ -176,7 +178,9 @@ def why_forbidden(tree, path, header):
         return f"{folder}/ must not include {other}/, which comes after it in CMakeLists.txt"
     if (folder.split("/")[0], other.split("/")[0]) == ("reconfig", "server"):
         return f"{folder}/ must not include {other}/: admins and hosts share only what comes before both"
-    if re.match(r"(client/(cli|s3)|lab)/", path) and other == "client/lib" and header != "client/lib/where.h":
+    if folder == "gateway" and not re.match(GATEWAY_INCLUDES, other):
+        return f"gateway/ must not include {other}/: it reaches data only through areg.h"
+    if re.match(r"(client/cli|lab)/", path) and other == "client/lib" and header != "client/lib/where.h":
         return f"{folder}/ runs on libareg.so, whose structs change between releases; use areg.h"
     if tree.is_pure(path) and not tree.is_pure(header) and not matches_any(IMPURE_FILES, path):
         return f"{folder}/ is pure, so it must not include {other}/"

@@ -2,10 +2,10 @@
 #ifndef TESTS_UNIT_DESCRIBED_H
 #define TESTS_UNIT_DESCRIBED_H
 
-#include "core/buffer.h"
-#include "core/check.h"
-#include "core/cluster.h"
-#include "core/config.h"
+#include "core/base/buffer.h"
+#include "core/base/check.h"
+#include "core/cluster/cluster.h"
+#include "core/cluster/config.h"
 
 #include <stdio.h>
 

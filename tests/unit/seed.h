@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_SEED_H
 #define TESTS_UNIT_SEED_H
 
-#include "core/random.h"
+#include "core/base/random.h"
 
 #include <inttypes.h>
 #include <stddef.h>

@@ -13,7 +13,7 @@
 #include "client/call/coordination/queue.h"
 
 #include "client/log/part.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>

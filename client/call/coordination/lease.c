@@ -13,7 +13,7 @@
  */
 #include "client/call/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>

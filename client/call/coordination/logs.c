@@ -4,8 +4,8 @@
 #include "client/call/inside.h"
 
 #include "client/log/log.h"
-#include "core/array.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "client/call/coordination/pushes.h"
 
 #include "client/call/coordination/queue.h"
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "client/log/part.h"
 
 #include <stdlib.h>

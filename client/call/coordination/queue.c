@@ -4,7 +4,7 @@
  */
 #include "client/call/coordination/queue.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 

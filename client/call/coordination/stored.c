@@ -1,6 +1,6 @@
 #include "client/call/coordination/stored.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <inttypes.h>
 #include <stdio.h>

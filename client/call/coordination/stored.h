@@ -19,7 +19,7 @@
 #ifndef CLIENT_CALL_COORDINATION_STORED_H
 #define CLIENT_CALL_COORDINATION_STORED_H
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 
 #include <areg.h>
 

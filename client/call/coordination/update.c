@@ -13,7 +13,7 @@
  */
 #include "client/call/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 /* A larger lease needs room, unless its candidate has waited for the key. */
 enum { SPARE_LEASE_BYTES_MAX = 64 << 10 };

@@ -1,7 +1,7 @@
 #include "client/call/listing/byte_order.h"
 
-#include "core/array.h"
-#include "core/key.h"
+#include "core/base/array.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

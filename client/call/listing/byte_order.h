@@ -1,5 +1,5 @@
 /*
- * Turns the pages of one shard from the order of the hosts (core/key.h) into the order of the keys' bytes.
+ * Turns the pages of one shard from the order of the hosts (core/register/key.h) into the order of the keys' bytes.
  *
  * The two differ only within a *group*: the longer keys that share their first KEY_SORT_PREFIX_BYTES. A group is held
  * back until its last page has come. Of one that is too large, the smallest keys are shown, and then it is read again.
@@ -7,7 +7,7 @@
 #ifndef CLIENT_CALL_LISTING_BYTE_ORDER_H
 #define CLIENT_CALL_LISTING_BYTE_ORDER_H
 
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
 /** A page of keys, and where the next one begins. The slices are counted. */
 struct listed_page {

@@ -1,6 +1,6 @@
 /*
  * A listing of keys: fetches pages from every shard that may hold the prefix, and merges them in the order of their
- * bytes. Backups and the collection of garbage get the order of the hosts (core/key.h).
+ * bytes. Backups and the collection of garbage get the order of the hosts (core/register/key.h).
  *
  * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
  * no key can be delivered while any stream waits for its next page. The keys of a batch point into the pages.
@@ -11,13 +11,13 @@
 #include "client/call/inside.h"
 
 #include "client/call/listing/byte_order.h"
-#include "core/check.h"
-#include "core/floor.h"
-#include "core/journal_key.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
+#include "core/cluster/shard_table.h"
 #include "core/plant.h"
-#include "core/shard_table.h"
+#include "core/register/journal_key.h"
+#include "core/register/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  */
 #include "client/call/inside.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>

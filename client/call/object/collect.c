@@ -6,8 +6,8 @@
 #include "client/call/object/object.h"
 
 #include "client/call/object/hold.h"
-#include "core/key.h"
 #include "core/plant.h"
+#include "core/register/key.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
  */
 #include "client/call/object/object.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 enum { UPLOAD_DAYS = 7, EMPTY_BODY_BYTES_MAX = 256, SKEW_MS_MAX = 15 * 60 * 1000 };

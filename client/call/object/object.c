@@ -1,7 +1,7 @@
 #include "client/call/object/object.h"
 
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/register/key.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

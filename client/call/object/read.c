@@ -4,7 +4,7 @@
  */
 #include "client/call/object/object.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,9 +4,9 @@
 #ifndef CLIENT_CALL_OBJECT_STORED_H
 #define CLIENT_CALL_OBJECT_STORED_H
 
-#include "core/bytes.h"
-#include "core/error.h"
-#include "core/summary.h"
+#include "core/base/bytes.h"
+#include "core/base/error.h"
+#include "core/register/summary.h"
 
 #include <string.h>
 

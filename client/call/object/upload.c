@@ -3,8 +3,8 @@
  */
 #include "client/call/object/object.h"
 
-#include "core/array.h"
-#include "core/minmax.h"
+#include "core/base/array.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <inttypes.h>

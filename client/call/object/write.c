@@ -3,7 +3,7 @@
  */
 #include "client/call/object/object.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/plant.h"
 
 #include <inttypes.h>

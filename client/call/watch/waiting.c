@@ -3,8 +3,8 @@
  */
 #include "client/call/inside.h"
 
-#include "core/floor.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/cluster/floor.h"
 
 enum {
     /* A busy register changes within these first polls, which cost less than asking all hosts for hints. */

@@ -9,7 +9,7 @@
 #include "client/call/inside.h"
 
 #include "client/engine/watch.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <stdlib.h>
 #include <string.h>

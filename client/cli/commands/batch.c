@@ -4,10 +4,10 @@
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/doubts.h"
 #include "client/cli/commands/object.h"
-#include "core/key.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/pace.h"
 #include "core/os/clock.h"
-#include "core/pace.h"
+#include "core/register/key.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 

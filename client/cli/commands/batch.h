@@ -6,7 +6,7 @@
 #define CLIENT_CLI_COMMANDS_BATCH_H
 
 #include "client/cli/commands/cli.h"
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 struct batch_flags {
     bool reads_stdin;

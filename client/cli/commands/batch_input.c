@@ -1,11 +1,11 @@
 #include "client/cli/commands/batch_input.h"
 
 #include "client/cli/commands/doubts.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/text/json_reader.h"
 #include "core/text/saved.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 
 #include <errno.h>
 #include <poll.h>

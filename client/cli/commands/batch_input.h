@@ -4,8 +4,8 @@
 #ifndef CLIENT_CLI_COMMANDS_BATCH_INPUT_H
 #define CLIENT_CLI_COMMANDS_BATCH_INPUT_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 
 enum input_format {
     INPUT_LINES, /* KEY, or KEY, a tab and VALUE, on each line */

@@ -4,7 +4,7 @@
 #include "client/cli/commands/cli.h"
 
 #include "client/cli/commands/object.h"
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"

@@ -5,9 +5,9 @@
 
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/guard.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <errno.h>
 #include <poll.h>

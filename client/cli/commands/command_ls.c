@@ -5,7 +5,7 @@
 
 #include "client/cli/commands/object.h"
 #include "client/log/keys.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 

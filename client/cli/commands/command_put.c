@@ -7,8 +7,8 @@
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/object.h"
 #include "client/engine/client.h"
-#include "core/digest.h"
-#include "core/key.h"
+#include "core/base/digest.h"
+#include "core/register/key.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 

@@ -4,12 +4,12 @@
 #include "client/cli/commands/cli.h"
 
 #include "client/cli/commands/content.h"
-#include "core/buffer.h"
+#include "core/base/buffer.h"
+#include "core/base/time_units.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 
 #include <limits.h>
 #include <stdlib.h>

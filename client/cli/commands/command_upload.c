@@ -3,7 +3,7 @@
  */
 #include "client/cli/commands/object.h"
 
-#include "core/digest.h"
+#include "core/base/digest.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 

@@ -1,7 +1,7 @@
 #include "client/cli/commands/content.h"
 
 #include "client/cli/commands/cli.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/text/units.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "client/cli/commands/doubts.h"
 
 #include "client/cli/commands/cli.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "core/text/saved.h"
 #include "core/text/units.h"
 

@@ -6,7 +6,7 @@
 #define CLIENT_CLI_COMMANDS_DOUBTS_H
 
 #include "client/cli/program.h"
-#include "core/buffer.h"
+#include "core/base/buffer.h"
 
 #define UTF16_REMEDY "convert it with: iconv -f UTF-16 -t UTF-8 | tr -d '\\r'"
 

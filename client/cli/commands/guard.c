@@ -1,8 +1,8 @@
 #include "client/cli/commands/guard.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <dirent.h>
 #include <errno.h>

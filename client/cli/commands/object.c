@@ -1,7 +1,7 @@
 #include "client/cli/commands/object.h"
 
-#include "core/digest.h"
-#include "core/key.h"
+#include "core/base/digest.h"
+#include "core/register/key.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"

@@ -4,8 +4,8 @@
 #include "client/cli/commands/object.h"
 
 #include "client/cli/commands/content.h"
+#include "core/base/minmax.h"
 #include "core/cli/table.h"
-#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"

@@ -4,8 +4,8 @@
 #ifndef CLIENT_LIB_BACKUP_EXPORT_H
 #define CLIENT_LIB_BACKUP_EXPORT_H
 
-#include "core/buffer.h"
-#include "core/error.h"
+#include "core/base/buffer.h"
+#include "core/base/error.h"
 
 #include <areg.h>
 

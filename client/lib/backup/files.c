@@ -1,6 +1,6 @@
 #include "client/lib/backup/files.h"
 
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,9 @@
 
 #include "client/lib/calls.h"
 #include "client/lib/encryption.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <poll.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/run/consultation.h"
+#include "reconfig/run/tuning/code_advice.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* areg-reconfig allow: adds, removes and lists the keys that the cluster, or an allow file, admits. */
 #include "core/cli/allow_file.h"
 #include "core/cli/table.h"
-#include "core/grant_limits.h"
+#include "core/cluster/grant_limits.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/utf8.h"

@@ -1,7 +1,7 @@
 /* areg-reconfig apply and undo: their words, and saved plans. */
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/plan_cache.h"
-#include "reconfig/run/apply.h"
+#include "reconfig/run/change/apply.h"
 
 #include <string.h>
 

@@ -1,11 +1,11 @@
 /* areg-reconfig auto-rebuild: shows and sets the time after which hosts remove a host that is down. */
-#include "client/health/rebuild.h"
-#include "core/map_pools.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/run/auto_rebuild.h"
+#include "reconfig/health/rebuild.h"
+#include "reconfig/run/map/auto_rebuild.h"
 #include "reconfig/run/map_access.h"
 
 #include <string.h>

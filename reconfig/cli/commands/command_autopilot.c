@@ -5,7 +5,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
-#include "reconfig/run/autopilot.h"
+#include "reconfig/run/tuning/autopilot.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/map_history_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/run/history.h"
+#include "reconfig/run/status/history.h"
 
 #include <string.h>
 

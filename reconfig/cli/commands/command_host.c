@@ -1,14 +1,14 @@
 /* areg-reconfig host: adds, removes, changes and lists the hosts of the map. "host move" is a form of apply. */
-#include "client/health/balance.h"
-#include "client/health/findings.h"
 #include "core/cli/table.h"
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/health/balance.h"
+#include "reconfig/health/findings.h"
 #include "reconfig/plan/map_change.h"
-#include "reconfig/run/host_command.h"
+#include "reconfig/run/map/host_command.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* areg-reconfig init: writes the folders of a new, closed cluster, and prints the commands that start it. */
 #include "client/cli/s3_login.h"
-#include "core/address.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/environment.h"
 #include "core/cli/file.h"
+#include "core/cluster/address.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
@@ -12,7 +12,7 @@
 #include "reconfig/cli/print/hinted.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/plan/advise.h"
-#include "reconfig/run/allow_place.h"
+#include "reconfig/run/security/allow_place.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/run/apply.h"
+#include "reconfig/run/change/apply.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* areg-reconfig pool: creates, changes, compacts, lists and deletes the pools of the map. */
 #include "core/cli/cluster_file.h"
 #include "core/cli/table.h"
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/append.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
@@ -9,8 +9,8 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/run/pool_command.h"
-#include "reconfig/run/sizes.h"
+#include "reconfig/run/map/pool_command.h"
+#include "reconfig/run/map/sizes.h"
 
 #include <string.h>
 

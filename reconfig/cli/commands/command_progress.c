@@ -2,7 +2,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/pending_print.h"
-#include "reconfig/run/resume.h"
+#include "reconfig/run/change/resume.h"
 
 /* ---------------------------------------------------------------- progress */
 

@@ -3,7 +3,7 @@
 #include "reconfig/cli/print/estimate_print.h"
 #include "reconfig/cli/print/proposal_print.h"
 #include "reconfig/plan/rescue_plan.h"
-#include "reconfig/run/rescue.h"
+#include "reconfig/run/recovery/rescue.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/grant_text.h"
-#include "reconfig/run/restore.h"
+#include "reconfig/run/recovery/restore.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,15 +1,15 @@
 /* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
 #include "client/lib/backup/export.h"
+#include "core/base/time_units.h"
 #include "core/cli/table.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
-#include "reconfig/run/scrubbing.h"
+#include "reconfig/run/recovery/scrubbing.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

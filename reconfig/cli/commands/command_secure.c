@@ -4,8 +4,8 @@
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/allow_target.h"
-#include "reconfig/cli/print/exposure_text.h"
-#include "reconfig/run/closing.h"
+#include "reconfig/cli/print/keyless_text.h"
+#include "reconfig/run/security/secure.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,6 +1,4 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
-#include "client/health/balance.h"
-#include "client/health/findings.h"
 #include "core/cli/table.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
@@ -9,16 +7,18 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/open_restore.h"
 #include "reconfig/cli/print/census_text.h"
-#include "reconfig/cli/print/exposure_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/hinted.h"
+#include "reconfig/cli/print/keyless_text.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/pool_text.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/rebuild_text.h"
 #include "reconfig/cli/print/tombstone_text.h"
-#include "reconfig/run/cluster_status.h"
-#include "reconfig/run/stop_check.h"
+#include "reconfig/health/balance.h"
+#include "reconfig/health/findings.h"
+#include "reconfig/run/status/cluster_status.h"
+#include "reconfig/run/status/stop_check.h"
 
 #include <inttypes.h>
 #include <string.h>

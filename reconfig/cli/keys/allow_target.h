@@ -4,7 +4,7 @@
 
 #include "core/text/json_writer.h"
 #include "reconfig/cli/program.h"
-#include "reconfig/run/allow_place.h"
+#include "reconfig/run/security/allow_place.h"
 
 struct allow_target {
     /* Set by the command, which zeroes the rest except for `place.admin`. */

@@ -1,7 +1,7 @@
 #include "reconfig/cli/keys/setup.h"
 
-#include "core/address.h"
 #include "core/cli/cluster_file.h"
+#include "core/cluster/address.h"
 
 #include <limits.h>
 #include <stdlib.h>

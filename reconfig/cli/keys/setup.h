@@ -5,8 +5,8 @@
 #ifndef RECONFIG_CLI_KEYS_SETUP_H
 #define RECONFIG_CLI_KEYS_SETUP_H
 
-#include "core/access.h"
-#include "core/map.h"
+#include "core/cluster/access.h"
+#include "core/cluster/map.h"
 #include "core/text/why.h"
 
 /** The admin's name in the allow-list, and that of its folder. */

@@ -10,9 +10,9 @@
 #ifndef RECONFIG_CLI_KEYS_SETUP_FILES_H
 #define RECONFIG_CLI_KEYS_SETUP_FILES_H
 
-#include "core/allow.h"
+#include "core/cluster/allow.h"
 #include "reconfig/cli/keys/setup.h"
-#include "reconfig/run/newcomer_advice.h"
+#include "reconfig/run/status/newcomer_advice.h"
 
 #include <limits.h>
 

@@ -2,8 +2,8 @@
 #ifndef RECONFIG_CLI_PRINT_CENSUS_TEXT_H
 #define RECONFIG_CLI_PRINT_CENSUS_TEXT_H
 
-#include "client/health/census.h"
 #include "core/text/json_writer.h"
+#include "reconfig/health/census.h"
 
 /** The line "data: ..." and its details. `is_verbose`: also name the registers that are not lost. */
 void census_print(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose);

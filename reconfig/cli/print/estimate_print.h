@@ -4,7 +4,7 @@
 
 #include "client/cli/program.h"
 #include "core/text/json_writer.h"
-#include "reconfig/run/change_estimate.h"
+#include "reconfig/run/map/change_estimate.h"
 
 void change_estimate_print(const struct change_estimate *estimate, const struct call *call, FILE *to);
 /** Print members of a JSON object, without enclosing braces. */

@@ -2,8 +2,8 @@
 #ifndef RECONFIG_CLI_PRINT_GRANT_TEXT_H
 #define RECONFIG_CLI_PRINT_GRANT_TEXT_H
 
-#include "core/allow.h"
-#include "core/grant_limits.h"
+#include "core/cluster/allow.h"
+#include "core/cluster/grant_limits.h"
 
 #include <stdio.h>
 

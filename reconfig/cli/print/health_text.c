@@ -1,10 +1,10 @@
 #include "reconfig/cli/print/health_text.h"
 
-#include "client/health/balance.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/run/tombstones.h"
+#include "reconfig/health/balance.h"
+#include "reconfig/run/status/tombstones.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_PRINT_HEALTH_TEXT_H
 #define RECONFIG_CLI_PRINT_HEALTH_TEXT_H
 
-#include "client/health/findings.h"
+#include "reconfig/health/findings.h"
 
 #include <stdio.h>
 

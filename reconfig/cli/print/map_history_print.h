@@ -3,7 +3,7 @@
 #define RECONFIG_CLI_PRINT_MAP_HISTORY_PRINT_H
 
 #include "core/text/json_writer.h"
-#include "reconfig/run/map_history.h"
+#include "reconfig/run/map/map_history.h"
 #include "reconfig/run/settings_access.h"
 
 /** With `json`, the member "maps"; with NULL, lines on stdout. */

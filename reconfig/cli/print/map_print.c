@@ -1,6 +1,6 @@
 #include "reconfig/cli/print/map_print.h"
 
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 

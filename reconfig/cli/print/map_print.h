@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_PRINT_MAP_PRINT_H
 #define RECONFIG_CLI_PRINT_MAP_PRINT_H
 
-#include "core/map.h"
+#include "core/cluster/map.h"
 #include "core/text/json_writer.h"
 
 #include <stdio.h>

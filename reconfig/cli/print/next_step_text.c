@@ -1,11 +1,11 @@
 #include "reconfig/cli/print/next_step_text.h"
 
-#include "client/health/census.h"
-#include "client/health/findings.h"
-#include "client/health/summary.h"
 #include "core/text/escape.h"
 #include "reconfig/cli/print/hinted.h"
-#include "reconfig/run/tombstones.h"
+#include "reconfig/health/census.h"
+#include "reconfig/health/findings.h"
+#include "reconfig/health/summary.h"
+#include "reconfig/run/status/tombstones.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 
 #include "client/cli/program.h"
 #include "core/text/json_writer.h"
-#include "reconfig/run/newcomer_advice.h"
-#include "reconfig/run/next_step.h"
+#include "reconfig/run/status/newcomer_advice.h"
+#include "reconfig/run/status/next_step.h"
 
 /** The line "next: ..." and its details; nothing if there is nothing to do. */
 void next_step_print(FILE *to, const struct next_step *next);

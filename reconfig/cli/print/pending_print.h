@@ -3,7 +3,7 @@
 #define RECONFIG_CLI_PRINT_PENDING_PRINT_H
 
 #include "client/cli/program.h"
-#include "reconfig/run/pending.h"
+#include "reconfig/run/change/pending.h"
 
 /** As text: each transfer when it arrives, and then the rest. */
 void pending_print_transfer(const struct shard *shard, const struct workers *workers);

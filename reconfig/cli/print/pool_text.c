@@ -1,8 +1,6 @@
 #include "reconfig/cli/print/pool_text.h"
 
-#include "client/health/balance.h"
-#include "client/health/summary.h"
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
@@ -10,6 +8,8 @@
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/tombstone_text.h"
+#include "reconfig/health/balance.h"
+#include "reconfig/health/summary.h"
 
 #include <inttypes.h>
 #include <string.h>

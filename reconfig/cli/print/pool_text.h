@@ -3,7 +3,7 @@
 #define RECONFIG_CLI_PRINT_POOL_TEXT_H
 
 #include "core/text/json_writer.h"
-#include "reconfig/run/next_step.h"
+#include "reconfig/run/status/next_step.h"
 
 #include <stdio.h>
 

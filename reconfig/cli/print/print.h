@@ -2,11 +2,11 @@
 #ifndef RECONFIG_CLI_PRINT_PRINT_H
 #define RECONFIG_CLI_PRINT_PRINT_H
 
-#include "client/health/shards.h"
-#include "core/config.h"
-#include "core/quorum.h"
+#include "core/cluster/config.h"
+#include "core/cluster/quorum.h"
 #include "core/text/json_writer.h"
 #include "core/text/printable.h"
+#include "reconfig/health/shards.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 
 #include "core/text/json_writer.h"
 #include "reconfig/cli/program.h"
-#include "reconfig/run/proposal.h"
+#include "reconfig/run/change/proposal.h"
 
 void proposal_print(const struct shards *shards, const struct proposal *proposal, FILE *to);
 /** The members "plan" and "shards". */

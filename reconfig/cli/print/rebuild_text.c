@@ -1,11 +1,11 @@
 #include "reconfig/cli/print/rebuild_text.h"
 
-#include "client/health/rebuild.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
-#include "core/time_units.h"
+#include "reconfig/health/rebuild.h"
 
 static void print_last(FILE *to, const struct map *map)
 {

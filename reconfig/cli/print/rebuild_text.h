@@ -2,8 +2,8 @@
 #ifndef RECONFIG_CLI_PRINT_REBUILD_TEXT_H
 #define RECONFIG_CLI_PRINT_REBUILD_TEXT_H
 
-#include "client/health/view.h"
 #include "core/text/json_writer.h"
+#include "reconfig/health/view.h"
 
 #include <stdio.h>
 

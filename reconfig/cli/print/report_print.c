@@ -7,7 +7,7 @@
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/proposal_print.h"
-#include "reconfig/run/verdict.h"
+#include "reconfig/run/change/verdict.h"
 
 #include <inttypes.h>
 

@@ -7,7 +7,7 @@
 #ifndef RECONFIG_CLI_PRINT_TERMINAL_H
 #define RECONFIG_CLI_PRINT_TERMINAL_H
 
-#include "core/error.h"
+#include "core/base/error.h"
 
 #include <signal.h>
 #include <termios.h>

@@ -1,6 +1,6 @@
 #include "reconfig/cli/print/tombstone_text.h"
 
-#include "core/switch_command.h"
+#include "core/cluster/switch_command.h"
 
 #include <inttypes.h>
 

@@ -3,7 +3,7 @@
 #define RECONFIG_CLI_PRINT_TOMBSTONE_TEXT_H
 
 #include "core/text/json_writer.h"
-#include "reconfig/run/tombstones.h"
+#include "reconfig/run/status/tombstones.h"
 
 #include <stdio.h>
 

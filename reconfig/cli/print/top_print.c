@@ -1,11 +1,11 @@
 #include "reconfig/cli/print/top_print.h"
 
-#include "client/health/balance.h"
-#include "core/minmax.h"
+#include "core/base/minmax.h"
 #include "core/text/append.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/health/balance.h"
 
 #include <inttypes.h>
 #include <limits.h>

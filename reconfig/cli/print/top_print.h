@@ -3,7 +3,7 @@
 #define RECONFIG_CLI_PRINT_TOP_PRINT_H
 
 #include "reconfig/cli/print/terminal.h"
-#include "reconfig/run/top_frame.h"
+#include "reconfig/run/status/top_frame.h"
 
 #include <stdio.h>
 

@@ -121,7 +121,7 @@ class AregdTest(unittest.TestCase):
 
     def test_every_path_that_other_programs_read_has_a_row(self):
         rows = re.findall(r"^metric\t(\S+)", self.run_aregd("--describe").stdout, re.MULTILINE)
-        with open(harness.SOURCE_DIR / "core/figures.h", encoding="utf-8") as header:
+        with open(harness.SOURCE_DIR / "core/cluster/figures.h", encoding="utf-8") as header:
             paths = re.findall(r'^#define FIGURE_\w+ "(.*)"', header.read(), re.MULTILINE)
         self.assertEqual(len(rows), len(set(rows)))
         self.assertTrue(paths)

@@ -1,6 +1,6 @@
 #include "calm.h"
 
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

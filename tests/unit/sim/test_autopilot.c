@@ -1,6 +1,6 @@
 /* The autopilot detects whether the load that it measures may be that of another pool. */
 #include "calm.h"
-#include "reconfig/run/autopilot.h"
+#include "reconfig/run/tuning/autopilot.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Keys with a TTL keep E1 to E3, in fixed schedules and under random faults. Each planted bug fails a schedule. */
 #include "calm.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "plant_find.h"
 #include "server/replica/running_time.h"
 #include "tests/unit/sim/history/search.h"

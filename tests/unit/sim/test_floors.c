@@ -1,6 +1,6 @@
 /* Changes drop tombstones without breaking any promise, and the checks of floor tags can fail. */
 #include "client/log/log.h"
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "plant_find.h"
 #include "sim/history/version_order.h"
 #include "tests/unit/sim/history/search.h"

@@ -3,9 +3,9 @@
  * planted bug.
  */
 #include "calm.h"
-#include "core/grant_limits.h"
-#include "core/map_pools.h"
-#include "reconfig/run/cluster_status.h"
+#include "core/cluster/grant_limits.h"
+#include "core/cluster/map_pools.h"
+#include "reconfig/run/status/cluster_status.h"
 #include "sim/disaster/commands.h"
 
 #include <setjmp.h>

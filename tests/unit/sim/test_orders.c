@@ -1,6 +1,6 @@
 /* Jobs that are pushed inside transactions keep X6 under random faults (sim/subjects/orders.c). */
 #include "calm.h"
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "plant_find.h"
 #include "tests/unit/sim/history/search.h"
 

@@ -1,7 +1,7 @@
 /* The automatic rebuild: the real rounds of a member of the map's shard, on a simulated cluster. */
 #include "calm.h"
-#include "client/health/rebuild.h"
-#include "reconfig/run/auto_rebuild.h"
+#include "reconfig/health/rebuild.h"
+#include "reconfig/run/map/auto_rebuild.h"
 #include "sim/port.h"
 
 #include <setjmp.h>

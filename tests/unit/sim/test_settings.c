@@ -2,11 +2,11 @@
 #include "calm.h"
 #include "client/backup/restore_state.h"
 #include "core/text/append.h"
-#include "reconfig/run/cluster_status.h"
+#include "reconfig/run/map/map_apply.h"
 #include "reconfig/run/map_access.h"
-#include "reconfig/run/map_apply.h"
-#include "reconfig/run/restore.h"
+#include "reconfig/run/recovery/restore.h"
 #include "reconfig/run/settings_access.h"
+#include "reconfig/run/status/cluster_status.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

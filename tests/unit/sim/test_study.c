@@ -1,7 +1,7 @@
 /*
  * Studies are deterministic, follow the documented model, and measure the costs that the protocol promises.
  */
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "sim/study/study.h"
 #include "tests/unit/seed.h"
 

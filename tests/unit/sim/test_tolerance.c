@@ -1,7 +1,7 @@
 /* The tolerance that `status` reports is true, and the check notices each way in which it can be too high. */
 #include "calm.h"
-#include "client/health/findings.h"
 #include "plant_find.h"
+#include "reconfig/health/findings.h"
 #include "sim/disaster/audit.h"
 #include "sim/fragments.h"
 #include "tests/unit/sim/history/search.h"

@@ -1,6 +1,6 @@
 /* A slow client gets its turn beside nonstop near rivals (docs/internals/protocol.md, "Holds"). */
 #include "calm.h"
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "client/call/inside.h"
 #include "client/engine/key_holds.h"
 #include "plant_find.h"

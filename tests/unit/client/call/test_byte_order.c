@@ -1,6 +1,6 @@
 /* Pages in the order of the hosts become pages in the order of the bytes, also if few keys may be held. */
 #include "client/call/listing/byte_order.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* The keys and values of an object pool. */
 #include "client/call/object/stored.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /*
  * What a transaction with a request key does after a commit with an unknown outcome. The test answers each operation.
  */
-#include "client/call/coordination/transaction.h"
+#include "client/call/coordination/transaction_state.h"
 #include "client/call/machine.h"
 
 #include <setjmp.h>

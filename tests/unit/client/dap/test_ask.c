@@ -1,7 +1,7 @@
 /*
  * The common parts of all asks (votes, refusals, retransmissions), and all asks except get-data.
  */
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 #include "tests/unit/fixture/script.h"
 
 #include <setjmp.h>

@@ -3,7 +3,7 @@
  */
 #include "tests/unit/fixture/script.h"
 
-#include "core/digest.h"
+#include "core/base/digest.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /*
  * A client meets a value that a later release has written.
  */
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>

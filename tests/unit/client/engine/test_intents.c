@@ -1,7 +1,7 @@
 /*
  * Intents: writes on versions, operations that wait, follow-up puts, and restored tags.
  */
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>

@@ -2,7 +2,7 @@
  * Merging the pages of real replicas, against sorting all keys at once.
  */
 #include "client/engine/listing.h"
-#include "core/key.h"
+#include "core/register/key.h"
 #include "tests/unit/fixture/world.h"
 #include "tests/unit/seed.h"
 

@@ -1,7 +1,7 @@
 /*
  * Reads, writes and moves of registers that have met more faults than their code tolerates.
  */
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 #include "server/store/store_memory.h"
 #include "tests/unit/fixture/world.h"
 

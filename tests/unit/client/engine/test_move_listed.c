@@ -3,7 +3,7 @@
  */
 #include "tests/unit/fixture/world.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

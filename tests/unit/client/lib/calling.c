@@ -1,7 +1,7 @@
 #include "calling.h"
 
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <poll.h>
 

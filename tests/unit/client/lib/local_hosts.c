@@ -1,6 +1,6 @@
 #include "local_hosts.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "core/os/clock.h"
 #include "net/crypto/cipher.h"
 #include "net/server/gate.h"

@@ -2,8 +2,8 @@
 #include "client/lib/handle.h"
 #include "client/port/direct.h"
 
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 #include "local_hosts.h"
 #include "setting.h"
 

@@ -1,7 +1,7 @@
 /* The whole library against real sockets and replicas (local_hosts.h). */
 #include "setting.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 #include "local_hosts.h"
 #include "tests/unit/seed.h"
 

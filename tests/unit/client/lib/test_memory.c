@@ -5,8 +5,8 @@
 #include "local_hosts.h"
 
 #include "client/lib/value.h"
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 #include "tests/unit/net/crypto/files.h"
 
 #include <areg.h>

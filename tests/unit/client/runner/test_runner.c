@@ -1,6 +1,6 @@
 #include "client/runner/runner.h"
 
-#include "core/key.h"
+#include "core/register/key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
 #define TESTS_UNIT_CLIENT_TXN_REGISTERS_H
 
 #include "client/txn/txn.h"
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Trials in the simulator: the conversion of its results to a measurement. */
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "lab/experiment/trial.h"
 
 #include <setjmp.h>

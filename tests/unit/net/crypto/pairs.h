@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_NET_CRYPTO_PAIRS_H
 #define TESTS_UNIT_NET_CRYPTO_PAIRS_H
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "net/crypto/key_file.h"
 #include "net/crypto/lane.h"
 

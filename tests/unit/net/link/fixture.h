@@ -4,7 +4,7 @@
 #ifndef TESTS_FIXTURE_H
 #define TESTS_FIXTURE_H
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/net/link/pipe.h"
 
 enum { ROOM_BYTES = 32 << 20, LARGE_BYTES = 3 * PIECE_BYTES_MAX + 1000, OPS_MAX = 64 };

@@ -1,6 +1,6 @@
 #include "tests/unit/net/link/pipe.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <stdlib.h>
 #include <string.h>

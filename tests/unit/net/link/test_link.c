@@ -3,7 +3,7 @@
  */
 #include "fixture.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "net/link/inside.h"
 
 #include <setjmp.h>

@@ -4,7 +4,7 @@
  */
 #include "net/link/link.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/net/link/pipe.h"
 #include "tests/unit/seed.h"
 

@@ -1,5 +1,5 @@
 /* The throttle on a model of small operations, and a client's link that obeys it. */
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/net/link/fixture.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* How pieces and window fit themselves to a connection, on a model of one: a rate, a delay, and a queue. */
 #include "net/link/window.h"
 
+#include "core/base/time_units.h"
 #include "core/limits.h"
-#include "core/time_units.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

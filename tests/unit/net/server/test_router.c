@@ -1,5 +1,5 @@
 /* The host's socket against peers of every kind: ours, plain ZeroMQ ones that send garbage, and ones that vanish. */
-#include "core/random.h"
+#include "core/base/random.h"
 #include "tests/unit/net/socket/pair.h"
 
 #include <arpa/inet.h>

@@ -1,8 +1,8 @@
 #include "tests/unit/net/wire/messages.h"
 
-#include "core/map.h"
-#include "core/tag.h"
-#include "core/watch_page.h"
+#include "core/cluster/map.h"
+#include "core/register/tag.h"
+#include "core/register/watch_page.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

@@ -4,8 +4,8 @@
 #ifndef TESTS_UNIT_NET_WIRE_MESSAGES_H
 #define TESTS_UNIT_NET_WIRE_MESSAGES_H
 
+#include "core/base/random.h"
 #include "core/message.h"
-#include "core/random.h"
 
 /* Kinds are numbered from 1. */
 enum { MESSAGE_KIND_COUNT = MESSAGE_WRITE_SETTINGS, REPLY_STATUS_COUNT = REPLY_STATUS_MAX + 1 };

@@ -10,7 +10,7 @@
 #ifndef TESTS_UNIT_NET_WIRE_NOTATION_H
 #define TESTS_UNIT_NET_WIRE_NOTATION_H
 
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "net/wire/field.h"
 
 /** Fails the running test if the notation is malformed. */

@@ -2,7 +2,7 @@
 #include "reconfig/cli/print/census_text.h"
 
 #include "core/text/json_writer.h"
-#include "tests/unit/client/health/reported.h"
+#include "tests/unit/reconfig/health/reported.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

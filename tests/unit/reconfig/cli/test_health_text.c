@@ -1,7 +1,7 @@
 /* The warnings of status about single hosts. */
 #include "reconfig/cli/print/health_text.h"
 
-#include "tests/unit/client/health/reported.h"
+#include "tests/unit/reconfig/health/reported.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,11 +1,11 @@
 /* What status shows of a cluster at the limits, which is too large to start in a test. */
 #include "reconfig/cli/print/pool_text.h"
 
-#include "client/health/balance.h"
-#include "client/health/findings.h"
-#include "client/health/summary.h"
-#include "core/rescue.h"
+#include "core/cluster/rescue.h"
 #include "reconfig/cli/print/next_step_text.h"
+#include "reconfig/health/balance.h"
+#include "reconfig/health/findings.h"
+#include "reconfig/health/summary.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

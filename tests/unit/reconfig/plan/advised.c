@@ -1,7 +1,7 @@
 #include "tests/unit/reconfig/plan/advised.h"
 
-#include "core/check.h"
-#include "core/random.h"
+#include "core/base/check.h"
+#include "core/base/random.h"
 #include "sim/study/study.h"
 
 #include <math.h>

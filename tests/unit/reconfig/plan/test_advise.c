@@ -1,7 +1,7 @@
 /* Advice: the candidate codes, their predictions, and the choice among them. */
 #include "reconfig/plan/advise.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "reconfig/plan/plan.h"
 #include "tests/unit/seed.h"
 

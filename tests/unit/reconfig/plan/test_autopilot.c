@@ -1,8 +1,8 @@
 /* The autopilot's decisions on recorded loads. */
 #include "reconfig/plan/autopilot.h"
 
+#include "core/base/time_units.h"
 #include "core/plant.h"
-#include "core/time_units.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

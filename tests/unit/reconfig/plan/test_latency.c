@@ -1,7 +1,7 @@
 /* The latency model's rounds and operations, compared with a brute-force search over all sets of members. */
 #include "reconfig/plan/forecast.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <math.h>

@@ -1,7 +1,7 @@
 /* Edits of the map: how little moves, what it costs, and what is refused. */
-#include "client/placement/map_edit.h"
+#include "reconfig/placement/map_edit.h"
 
-#include "core/map_pools.h"
+#include "core/cluster/map_pools.h"
 #include "reconfig/plan/plan.h"
 #include "tests/unit/seed.h"
 

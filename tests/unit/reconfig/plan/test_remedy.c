@@ -1,7 +1,7 @@
 /* The next step of an admin, for each state of a shard. */
 #include "reconfig/plan/remedy.h"
 
-#include "core/map.h"
+#include "core/cluster/map.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,8 +6,8 @@
 #ifndef TESTS_UNIT_RECONFIG_RUN_RESCUED_H
 #define TESTS_UNIT_RECONFIG_RUN_RESCUED_H
 
-#include "core/check.h"
-#include "core/rescue.h"
+#include "core/base/check.h"
+#include "core/cluster/rescue.h"
 #include "reconfig/run/admin.h"
 
 #include <stdio.h>

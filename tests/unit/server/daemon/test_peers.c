@@ -1,8 +1,8 @@
 /* Which peers a host forgets to make room for others. The peers here have no real connections. */
 #include "server/daemon/peers.h"
 
+#include "core/base/time_units.h"
 #include "core/limits.h"
-#include "core/time_units.h"
 #include "tests/unit/server/daemon/scratch.h"
 
 enum { VALUE_BYTES = 1 << 20 };

@@ -2,8 +2,8 @@
 #include "server/daemon/service.h"
 
 #include "codec/checksum.h"
+#include "core/base/random.h"
 #include "core/os/clock.h"
-#include "core/random.h"
 #include "net/socket/dealers.h"
 #include "net/wire/seal.h"
 #include "server/daemon/genesis.h"

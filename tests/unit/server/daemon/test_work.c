@@ -1,8 +1,8 @@
 /* What the threads of a host hand to each other. */
 #include "server/daemon/work.h"
 
+#include "core/base/time_units.h"
 #include "core/os/clock.h"
-#include "core/time_units.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -2,8 +2,8 @@
  * TREAS, answering half: what a member lists, and what it drops, against a dumb model that forgets nothing.
  */
 #include "codec/checksum.h"
-#include "core/check.h"
-#include "core/lineage.h"
+#include "core/base/check.h"
+#include "core/register/lineage.h"
 #include "tests/unit/fixture/member.h"
 #include "tests/unit/seed.h"
 

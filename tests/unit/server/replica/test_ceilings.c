@@ -1,5 +1,5 @@
 /* Promises without a flush, and open claims, on one member of a transactional configuration. */
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "server/store/backend.h"
 #include "tests/unit/fixture/requests.h"
 

@@ -1,5 +1,5 @@
 /* What a member of a decided configuration promises, refuses and lists. */
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 #include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* The guard's table of roles, and prefixes. */
 #include "server/replica/guard.h"
 
-#include "core/grant_limits.h"
+#include "core/cluster/grant_limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

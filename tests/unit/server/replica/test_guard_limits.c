@@ -1,7 +1,7 @@
 /* Near misses: requests made by hand that lie just inside, and just outside, the prefixes and pools of a key. */
 #include "server/replica/guard.h"
 
-#include "core/grant_limits.h"
+#include "core/cluster/grant_limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

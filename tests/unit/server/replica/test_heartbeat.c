@@ -1,7 +1,7 @@
 /* What a heartbeat sends, and what it makes of replies. test_fence.c and test_allow_sync.c have its two parts. */
 #include "server/replica/heartbeat.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* The earlier configurations that a host keeps for admins. */
 #include "tests/unit/fixture/requests.h"
 
-#include "core/history_page.h"
+#include "core/cluster/history_page.h"
 #include "server/replica/replica.h"
 
 #include <setjmp.h>

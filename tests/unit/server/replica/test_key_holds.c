@@ -1,6 +1,6 @@
 /* The rules by which a host grants holds (docs/internals/protocol.md, "Holds"). */
-#include "core/map.h"
-#include "core/time_units.h"
+#include "core/base/time_units.h"
+#include "core/cluster/map.h"
 #include "server/replica/key_holds.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* A host's copy of the map: how it is stored and spread, and what becomes of the pools that it drops. */
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "server/dap/config.h"
 #include "server/replica/keep.h"
 #include "server/replica/map_sync.h"

@@ -1,7 +1,7 @@
 /*
  * Memberships that come and go on one thread while others answer from them, without locks, over a store on disk.
  */
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/replica/memberships.h"
 #include "server/replica/replica.h"
 #include "tests/unit/described.h"

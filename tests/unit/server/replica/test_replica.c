@@ -3,8 +3,8 @@
  */
 #include "tests/unit/fixture/requests.h"
 
-#include "core/check.h"
-#include "core/key_page.h"
+#include "core/base/check.h"
+#include "core/register/key_page.h"
 #include "server/store/store_memory.h"
 #include "tests/unit/seed.h"
 

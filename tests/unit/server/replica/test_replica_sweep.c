@@ -1,8 +1,8 @@
 /* What a host drops of superseded entries, and when; records that do not decode. */
 #include "tests/unit/fixture/requests.h"
 
-#include "core/check.h"
-#include "core/key_page.h"
+#include "core/base/check.h"
+#include "core/register/key_page.h"
 #include "server/store/backend.h"
 #include "server/store/store_memory.h"
 #include "tests/unit/seed.h"

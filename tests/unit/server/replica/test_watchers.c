@@ -1,6 +1,6 @@
 /* A host's half of WATCH: listings, the ring, and held requests. */
-#include "core/random.h"
-#include "core/watch_page.h"
+#include "core/base/random.h"
+#include "core/register/watch_page.h"
 #include "server/replica/engine.h"
 #include "server/replica/hints.h"
 #include "server/replica/watchers.h"

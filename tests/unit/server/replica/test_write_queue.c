@@ -1,8 +1,8 @@
 #include "server/replica/write_queue.h"
 
-#include "core/minmax.h"
-#include "core/random.h"
-#include "core/time_units.h"
+#include "core/base/minmax.h"
+#include "core/base/random.h"
+#include "core/base/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 #include "model.h"
 
 #include "codec/checksum.h"
-#include "core/random.h"
+#include "core/base/random.h"
 #include "server/store/record.h"
 
 #include <setjmp.h>

@@ -8,7 +8,7 @@
 #ifndef TESTS_UNIT_SERVER_STORE_TAPE_H
 #define TESTS_UNIT_SERVER_STORE_TAPE_H
 
-#include "core/random.h"
+#include "core/base/random.h"
 
 #include <stdbool.h>
 

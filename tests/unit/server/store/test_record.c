@@ -3,7 +3,7 @@
  * cases also show that nothing is read past the end.)
  */
 #include "codec/checksum.h"
-#include "core/bytes.h"
+#include "core/base/bytes.h"
 #include "model.h"
 #include "server/store/record.h"
 #include "tests/unit/seed.h"

@@ -32,7 +32,7 @@ struct history {
 
 /* ---------------------------------------------------------------- choices */
 
-/** Lengths around the limits of core/key.h, and many common prefixes. */
+/** Lengths around the limits of core/register/key.h, and many common prefixes. */
 static void keys_make(struct history *history)
 {
     static const size_t lengths[] = {1, 2, 3, 20, 447, 448, 449, 463, 464, 465, 600, AREG_KEY_BYTES_MAX};

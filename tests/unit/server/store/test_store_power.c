@@ -8,7 +8,7 @@
 #include "tape.h"
 #include "tests/unit/seed.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 #include "server/store/store_lmdb.h"
 
 #include <setjmp.h>

@@ -3,7 +3,7 @@
 
 #include "client/call/machine.h"
 #include "client/call/object/stored.h"
-#include "core/key_page.h"
+#include "core/register/key_page.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* An object pool without a quorum delays neither the sweep nor the collection of another pool on the same host. */
 #include "client/call/object/stored.h"
-#include "core/lineage.h"
+#include "core/register/lineage.h"
 #include "server/tasks/task.h"
 #include "tests/unit/fixture/world.h"
 

@@ -1,6 +1,6 @@
 #include "search.h"
 
-#include "core/check.h"
+#include "core/base/check.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
 #ifndef TESTS_SIM_SEARCH_H
 #define TESTS_SIM_SEARCH_H
 
-#include "core/random.h"
+#include "core/base/random.h"
 #include "sim/history/register_history.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* Histories of several clocks, with random offsets, drifts and delays. */
 #include "sim/history/atomicity.h"
 
-#include "core/time_units.h"
+#include "core/base/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

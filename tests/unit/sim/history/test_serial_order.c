@@ -1,7 +1,7 @@
 /* The checker of transactions: the classic anomalies, and a twin that tries all orders of small random histories. */
 #include "sim/history/serial_order.h"
 
-#include "core/floor.h"
+#include "core/cluster/floor.h"
 #include "search.h"
 #include "sim/history/timeline.h"
 

@@ -1,1 +1,0 @@
-areg_folder(PLANTED LIBRARIES areg_client_port areg_client_call areg_client_placement)

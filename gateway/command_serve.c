@@ -1,0 +1,392 @@
+/*
+ * areg-s3 serve. After the start, the main thread takes signals and probes the pool. In between it waits in the
+ * library, and so moves pieces while the threads of requests wait for their clients.
+ */
+#include "core/base/minmax.h"
+#include "core/cli/environment.h"
+#include "core/os/clock.h"
+#include "core/text/json_writer.h"
+#include "gateway/commands.h"
+#include "gateway/s3/protocol/lifecycle.h"
+#include "gateway/s3/stored.h"
+#include "gateway/server.h"
+#include "net/crypto/secret_file.h"
+#include "net/daemon/idle_meter.h"
+#include "net/daemon/notify.h"
+
+#include <malloc.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+enum {
+    TICK_MS = 100,
+    PROBE_MS = 2000,
+    STOP_MS = 10000,
+    OWN_DESCRIPTOR_COUNT = 384, /* for the hosts, the metrics' server and files */
+};
+
+struct service {
+    const struct call *call;
+    const char *users_path;
+    const char *listen;
+    const char *metrics_listen;
+    const char *log_format;
+    struct tls_files tls;
+    bool allows_plain;
+    uint64_t memory_bytes;
+    uint64_t idle_ms;
+    uint64_t day_ms;
+    uint64_t ready_fd; /* 0: none */
+
+    struct gateway gateway;
+    struct areg_client *client;
+    struct MHD_Daemon *server;
+    struct http_server *metrics_server;
+    struct notifier notifier;
+    sigset_t signals;
+    char endpoint[ADDRESS_BYTES_MAX + sizeof "https"];
+    char why[WHY_TEXT_BYTES];
+};
+
+/* ---------------------------------------------------------------- serving */
+
+static enum areg_error load_users(struct service *service)
+{
+    struct gateway *gateway = &service->gateway;
+    struct users users = {0};
+    const enum areg_error error = users_read(&users, service->users_path, service->why);
+    if (!error && users.warning[0])
+        log_write(&gateway->log, LOG_WARN, "%s", users.warning);
+    pthread_mutex_lock(&gateway->users_lock);
+    users_fini(error ? &users : &gateway->users);
+    gateway->users = error ? gateway->users : users;
+    pthread_mutex_unlock(&gateway->users_lock);
+    return error;
+}
+
+/* A bad certificate must not keep a deleted user alive. */
+static void reload(struct service *service)
+{
+    const struct log *log = &service->gateway.log;
+    const bool has_users = load_users(service) == AREG_OK;
+    if (!has_users)
+        log_write(log, LOG_ERROR, "users not reloaded, so the former ones stay: %s", service->why);
+    if (service->tls.certificate && tls_load(service->tls, service->why) != AREG_OK)
+        log_write(log, LOG_ERROR, "%scertificate not reloaded, so the former one stays: %s",
+                  has_users ? "users applied, but " : "", service->why);
+    else if (has_users)
+        log_write(log, LOG_INFO, "reloaded; users: %zu", service->gateway.users.count);
+}
+
+/* This read also keeps the handle up to date with the hosts of the cluster. */
+static enum areg_error read_pool(struct areg_client *client, char why[WHY_TEXT_BYTES])
+{
+    struct areg_object *object;
+    enum areg_error error = areg_object_open(client, BUCKETS_PREFIX, strlen(BUCKETS_PREFIX), NULL, &object);
+    error = why_fail(why, error == AREG_ENOTFOUND ? AREG_OK : error, "%s", areg_detail(client));
+    areg_object_close(object);
+    return error;
+}
+
+static enum areg_error probe(struct service *service)
+{
+    const enum areg_error error = read_pool(service->client, service->why);
+    handles_refresh(&service->gateway.handles, service->client);
+    return error;
+}
+
+/* A handle never leaves its cluster and its pool. But both may have been made anew, and restored from an export. */
+static bool start_over(struct service *service)
+{
+    struct areg_client *client;
+    enum exit_code code;
+    char why[WHY_TEXT_BYTES];
+    if (!call_open(service->call, &client, &code))
+        return false;
+    const bool is_found = read_pool(client, why) == AREG_OK;
+    areg_close(is_found ? service->client : client);
+    if (!is_found)
+        return false;
+    service->client = client;
+    handles_replace(&service->gateway.handles, client);
+    return true;
+}
+
+static void note_probe(struct service *service, enum areg_error error)
+{
+    struct gateway *gateway = &service->gateway;
+    if (error && gateway->is_cluster_up) {
+        char *completed = call_complete(service->call, service->why);
+        log_write(&gateway->log, LOG_WARN, "cannot read the pool: %s", completed ? completed : service->why);
+        free(completed);
+    } else if (!error && !gateway->is_cluster_up) {
+        log_write(&gateway->log, LOG_INFO, "the pool is available");
+    }
+    gateway->is_cluster_up = !error;
+}
+
+/* False: a signal has asked to stop. */
+static bool tick(struct service *service)
+{
+    areg_run(service->client, TICK_MS);
+    const int number = sigtimedwait(&service->signals, NULL, &(struct timespec){0});
+    if (number == SIGHUP)
+        reload(service);
+    return number != SIGTERM && number != SIGINT;
+}
+
+static void serve(struct service *service)
+{
+    struct gateway *gateway = &service->gateway;
+    struct idle_meter idle_meter = idle_meter_begin();
+    for (uint64_t probed_ms = clock_now_ms(); tick(service);) {
+        if (idle_meter_was_idle(&idle_meter))
+            malloc_trim(0); /* free() returns only the end of the heap. */
+        if (clock_now_ms() < probed_ms + PROBE_MS)
+            continue;
+        const enum areg_error error = probe(service);
+        note_probe(service, error && !gateway->is_cluster_up && start_over(service) ? AREG_OK : error);
+        probed_ms = clock_now_ms();
+    }
+    gateway->is_stopping = true;
+    server_quiesce(service->server);
+    notify_send(&service->notifier, "STOPPING=1");
+    log_write(&gateway->log, LOG_INFO, "stopping; requests under way have 10 s to finish");
+    const uint64_t until_ms = clock_now_ms() + STOP_MS;
+    while (gateway->request_count > 0 && clock_now_ms() < until_ms && tick(service))
+        continue;
+    server_close(service->server, gateway);
+    expirer_stop(gateway);
+}
+
+/* ---------------------------------------------------------------- starting */
+
+static void set_limits(struct service *service)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
+    const unsigned count = (unsigned)getdtablesize();
+    const unsigned own_count = (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + 2 * SPARE_CONNECTION_COUNT);
+    admission_init(&service->gateway.admission, service->memory_bytes, (count - own_count) / 2); /* each with a spool */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
+    mallopt(M_ARENA_MAX, 1); /* Each further heap would keep its own freed memory. */
+    mallopt(M_MMAP_THRESHOLD, 8 << 20);
+    mallopt(M_TRIM_THRESHOLD, 16 << 20);
+    /* NOLINTEND(concurrency-mt-unsafe) */
+}
+
+static enum areg_error expand_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], char why[WHY_TEXT_BYTES])
+{
+    const char *colon = strrchr(text, ':');
+    const char *port = colon ? colon + 1 : text;
+    snprintf(address, ADDRESS_BYTES_MAX + 1, "tcp://%s%.*s%s", colon ? "" : "127.0.0.1:", (int)(port - text), text,
+             text_is(port, "0") ? "*" : port);
+    if (colon == text || strchr(text, '/') || !port[0] || port[strspn(port, "0123456789")])
+        return why_fail(why, AREG_EINVAL, "an address is PORT or HOST:PORT, like 0.0.0.0:7680, not \"%s\"", text);
+    return AREG_OK;
+}
+
+/* The listener's messages have addresses in the form of hosts. */
+static enum areg_error refuse_address(char why[WHY_TEXT_BYTES])
+{
+    for (char *at; (at = strstr(why, "tcp://"));)
+        memmove(at, at + strlen("tcp://"), strlen(at + strlen("tcp://")) + 1);
+    return AREG_EINVAL;
+}
+
+static void warn_if_hidden(const struct service *service, const char *address, const char *bound)
+{
+    char cause[NET_WHY_BYTES];
+    if (listener_is_hidden(address, bound, cause))
+        log_write(&service->gateway.log, LOG_WARN,
+                  "%s, so other machines cannot reach port %s. Correct that entry, or give an IP address", cause,
+                  strrchr(bound, ':') + 1);
+}
+
+static enum areg_error open_listeners(struct service *service, int *fd)
+{
+    const struct http_handler metrics = {s3_metrics_answer, &service->gateway};
+    char address[ADDRESS_BYTES_MAX + 1];
+    char bound[ADDRESS_BYTES_MAX + 1];
+    char *why = service->why;
+    if (expand_address(service->listen, address, why))
+        return AREG_EINVAL;
+    if (listener_open(fd, address, bound, why))
+        return refuse_address(why);
+    warn_if_hidden(service, address, bound);
+    if (!text_begins(bound, "tcp://127.") && !text_begins(bound, "tcp://[::1]") && !service->tls.certificate &&
+        !service->allows_plain)
+        return why_fail(why, AREG_EINVAL, "other machines can reach %s; give --tls-cert and --tls-key, or --plain-http",
+                        service->listen);
+    snprintf(service->endpoint, sizeof service->endpoint, "%s%s", service->tls.certificate ? "https" : "http",
+             bound + strlen("tcp"));
+    if (!service->metrics_listen)
+        return AREG_OK;
+    if (expand_address(service->metrics_listen, address, why))
+        return AREG_EINVAL;
+    if (http_server_open(&service->metrics_server, address, metrics, why))
+        return refuse_address(why);
+    snprintf(bound, sizeof bound, "tcp://%s", http_server_address(service->metrics_server));
+    warn_if_hidden(service, address, bound);
+    return AREG_OK;
+}
+
+/* A cluster that is down may come back, so the gateway starts without it. */
+static enum areg_error start(struct service *service)
+{
+    struct gateway *gateway = &service->gateway;
+    uint64_t first_id = 0;
+    int fd = -1;
+    enum areg_error error = load_users(service);
+    if (!error && service->tls.certificate)
+        error = tls_load(service->tls, service->why);
+    error = error ? error : open_listeners(service, &fd);
+    if (error)
+        return error;
+    error = probe(service);
+    if (error == AREG_EINVAL)
+        return why_fail(service->why, error, "check --pool: %s", areg_detail(service->client));
+    if (error && error != AREG_EUNAVAIL)
+        return error;
+    gateway->is_cluster_up = true;
+    note_probe(service, error);
+    if (secret_generate(&first_id, sizeof first_id))
+        gateway->next_request_id = first_id;
+    gateway->endpoint = service->endpoint;
+    gateway->is_encrypted = areg_has_value_keys(service->client);
+    if (log_start(&gateway->log) == AREG_OK && expirer_start(gateway, service->day_ms / 1000))
+        service->server = server_open(gateway, fd, service->tls);
+    if (service->server)
+        return AREG_OK;
+    expirer_stop(gateway);
+    return why_fail(service->why, AREG_EIO, "out of memory, threads or file descriptors");
+}
+
+static void announce(const struct call *call, struct service *service)
+{
+    const struct gateway *gateway = &service->gateway;
+    log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users: %zu", service->endpoint,
+              gateway->admission.connection_count_max, gateway->users.count);
+    if (gateway->expirer.day_s != DAY_S)
+        log_write(&gateway->log, LOG_WARN, "objects expire early: a day of the lifecycle rules has %u s",
+                  (unsigned)gateway->expirer.day_s);
+    if (service->metrics_server)
+        log_write(&gateway->log, LOG_INFO, "metrics at http://%s/metrics",
+                  http_server_address(service->metrics_server));
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "endpoint", service->endpoint);
+        if (service->metrics_server)
+            json_string(&json, "metrics", http_server_address(service->metrics_server));
+        json_end_document(&json);
+    } else {
+        puts(service->endpoint);
+    }
+    fflush(stdout);
+    notify_send(&service->notifier, "READY=1\nSTATUS=serving %s", service->endpoint);
+    if (service->ready_fd > 0) {
+        dprintf((int)service->ready_fd, "ready\n");
+        close((int)service->ready_fd);
+    }
+}
+
+static bool parse(struct call *call, struct service *service, enum exit_code *code)
+{
+    struct gateway *gateway = &service->gateway;
+    const struct flag flags[] = {
+        {"users", 0, FLAG_TEXT, &service->users_path, "FILE", "the file of users (default: " USERS_PATH ")", 0, 0},
+        {"listen", 0, FLAG_TEXT, &service->listen, "ADDRESS",
+         "HOST:PORT; port 0 is a free one (default: 127.0.0.1:7680)", 0, 0},
+        {"tls-cert", 0, FLAG_TEXT, &service->tls.certificate, "FILE", "serve HTTPS with this chain of certificates", 0,
+         0},
+        {"tls-key", 0, FLAG_TEXT, &service->tls.key, "FILE", "the private key of the certificate", 0, 0},
+        {"plain-http", 0, FLAG_SWITCH, &service->allows_plain, NULL, "serve other machines without TLS", 0, 0},
+        {"domain", 0, FLAG_TEXT, &gateway->domain, "NAME", "also take buckets from host names like BUCKET.NAME", 0, 0},
+        {"memory", 0, FLAG_BYTES, &service->memory_bytes, "SIZE",
+         "limit the memory; each MiB allows one connection (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
+        {"idle-timeout", 0, FLAG_TIME, &service->idle_ms, "TIME", "close a silent connection after TIME (default: 60s)",
+         1000, 86400000},
+        {"lifecycle-day", 0, FLAG_TIME, &service->day_ms, "TIME",
+         "only for tests: expire objects as if a day had TIME (default: 24h)", 1000, 86400000},
+        {"metrics", 0, FLAG_TEXT, &service->metrics_listen, "ADDRESS",
+         "serve /metrics, /healthz and /readyz on HOST:PORT (default: none)", 0, 0},
+        {"log-format", 0, FLAG_TEXT, &service->log_format, "FORMAT", "text or json (default: text)", 0, 0},
+        {"ready-fd", 0, FLAG_COUNT, &service->ready_fd, "N", "write \"ready\" to file descriptor N once it serves", 3,
+         INT32_MAX},
+        {0}};
+    if (!call_parse(call, flags, code))
+        return false;
+    gateway->idle_s = (unsigned)((service->idle_ms + 999) / 1000);
+    gateway->log = (struct log){.level = call->flags.verbose ? LOG_DEBUG
+                                         : call->flags.quiet ? LOG_WARN
+                                                             : LOG_INFO,
+                                .format = text_is(service->log_format, "json") ? LOG_JSON : LOG_TEXT};
+    for (size_t position = 0; environment_next_warning(&position, service->why);)
+        log_write(&gateway->log, LOG_WARN, "%s", service->why);
+    if (!service->tls.certificate != !service->tls.key)
+        *code = call_fail_usage(call, "give both --tls-cert and --tls-key");
+    else if (service->tls.certificate && service->allows_plain)
+        *code = call_fail_usage(call, "give either a certificate or --plain-http");
+    else if (gateway->log.format == LOG_TEXT && !text_is(service->log_format, "text"))
+        *code = call_fail_usage(call, "--log-format is text or json");
+    else if (gateway->domain && (!gateway->domain[0] || gateway->domain[0] == '.' || strpbrk(gateway->domain, ":/*")))
+        *code = call_fail_usage(call, "--domain takes only a host name, like s3.example.com");
+    return *code == EXIT_CODE_OK;
+}
+
+static enum exit_code run_serve(struct call *call)
+{
+    struct service service = {.call = call,
+                              .users_path = USERS_PATH,
+                              .listen = "7680",
+                              .log_format = "text",
+                              .memory_bytes = 1 << 30,
+                              .idle_ms = 60000,
+                              .day_ms = DAY_S * UINT64_C(1000)};
+    struct gateway *gateway = &service.gateway;
+    enum exit_code code;
+    if (!parse(call, &service, &code))
+        return code;
+    set_limits(&service);
+    signal(SIGPIPE, SIG_IGN);
+    sigemptyset(&service.signals);
+    sigaddset(&service.signals, SIGHUP);
+    sigaddset(&service.signals, SIGINT);
+    sigaddset(&service.signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &service.signals, NULL);
+    if (!call_open(call, &service.client, &code))
+        return code;
+    process_series_open(&gateway->metrics.process);
+    notify_open(&service.notifier, &gateway->log);
+    const enum areg_error error = start(&service);
+    if (!error) {
+        announce(call, &service);
+        serve(&service);
+    }
+    http_server_close(service.metrics_server);
+    notify_close(&service.notifier);
+    process_series_close(&gateway->metrics.process);
+    draft_close(&gateway->metrics.page);
+    handles_fini(&gateway->handles);
+    areg_close(service.client);
+    users_fini(&gateway->users);
+    log_stop(&gateway->log);
+    return error ? call_fail_error(call, error, "%s", service.why) : EXIT_CODE_OK;
+}
+
+const struct command command_serve = {
+    .name = "serve",
+    .synopsis = "serve [FLAG...]",
+    .summary = "run a gateway",
+    .text = "Serve an object pool, and print the endpoint. A gateway has no state, so any number may serve one pool.\n"
+            "SIGHUP reloads the users and the certificate. After SIGTERM, requests have 10 s to finish.\n"
+            "Each slow upload or download keeps up to 4 MiB in $TMPDIR (default: /var/tmp).\n\n"
+            "The flags from --users to --ready-fd can also be set by variables, such as AREG_S3_TLS_CERT=FILE and\n"
+            "AREG_S3_PLAIN_HTTP=true. A flag overrides its variable.",
+    .variable_prefix = "AREG_S3_",
+    .examples = "  areg-s3 serve --pool s3 --users users.conf\n"
+                "  areg-s3 serve --pool s3 --listen 0.0.0.0:7680 --tls-cert cert.pem --tls-key key.pem\n",
+    .run = run_serve,
+};

@@ -1,0 +1,1 @@
+areg_folder(PLANTED LIBRARIES areg_client_port areg_client_call areg_reconfig_placement)

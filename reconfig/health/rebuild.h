@@ -1,0 +1,46 @@
+/*
+ * The automatic rebuild (docs/internals/map.md, "Automatic rebuild"): the members of the map's shard remove a host that
+ * has been down for the map's time, as `host remove` would. The rebalancer then moves its slots.
+ */
+#ifndef RECONFIG_HEALTH_REBUILD_H
+#define RECONFIG_HEALTH_REBUILD_H
+
+#include "reconfig/health/view.h"
+
+/** The author of such an edit of the map. */
+#define REBUILD_AUTHOR "auto-rebuild"
+
+enum {
+    REBUILD_AFTER_S_MIN = 10, /* two judgements */
+    REBUILD_WHY_BYTES = 512,
+};
+
+/** What `status` shows. */
+struct rebuild_outlook {
+    uint32_t after_s;     /* 0: it is off, and the rest is zero */
+    struct host_set down; /* the hosts with slots that nobody reaches, by their positions in the map */
+    unsigned down_count;
+    char obstacle[REBUILD_WHY_BYTES]; /* why their slots stay; "": they will move */
+};
+/** After hosts_take_facts(), of a view of all pools. */
+struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view);
+/** When hosts have removed a host, since 1970, if that is the map's latest edit; otherwise, or for NULL, 0. */
+uint64_t rebuild_last_ns(const struct map *map);
+
+/** Whether the rebuild is on, and this host is one of those that see to it. */
+bool rebuild_is_duty_of(const struct map *map, const struct host_id *id);
+
+/** Since when hosts are down, as one host has seen it. Zeroed at first, and after any round without a view. */
+struct rebuild_watch {
+    unsigned count;
+    struct down_host {
+        struct host_id id;
+        uint64_t since_ns;
+    } hosts[HOST_COUNT_MAX];
+};
+
+/** One round: note who is down, and remove those whose time is over. `news` is then a line for the log, or "". */
+void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const struct cluster_view *view,
+                  char news[REBUILD_WHY_BYTES]);
+
+#endif

@@ -1,0 +1,69 @@
+#include "reconfig/run/status/stop_check.h"
+
+#include "reconfig/health/findings.h"
+#include "reconfig/health/settle.h"
+#include "reconfig/run/checks.h"
+
+/*
+ * The judgement assumes that all lacking members lack the same value. It knows nothing of the fragments on hosts of
+ * release 0.0.1.
+ */
+static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                           unsigned id_count)
+{
+    unsigned lacking_count = 0;
+    bool is_one_stopped = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const bool is_lacking = lack_is_open(findings_lack(view, host));
+        lacking_count += is_lacking;
+        for (unsigned i = 0; i < id_count; i++)
+            is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
+        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
+            admin_warn(admin, "%s has met damaged fragments: their values may need the hosts that you stop",
+                       host->id.text);
+    }
+    if (is_one_stopped && lacking_count > id_count)
+        admin_warn(admin,
+                   "other hosts lack fragments, too: their values may need the hosts that you stop; if "
+                   "you can, first run: areg-reconfig repair%s",
+                   view_has_limited_key(view) ? " (that needs an admin's key)" : "");
+}
+
+static void judge(struct stop_check *check, const struct host_id *ids, unsigned id_count)
+{
+    const struct cluster_view *view = &check->view;
+    check->health = findings_worst_health(view); /* A host that stops no longer reports its lost values. */
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->is_selected)
+            continue;
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, ids, id_count);
+        check->shortage = shard_shortage(shard, view->hosts, view->host_count, ids, id_count);
+        if (check->shortage) {
+            check->shard = shard;
+            check->shard_health = health;
+            return;
+        }
+        check->health = health.health > check->health ? health.health : check->health;
+    }
+}
+
+enum exit_code stop_check_take(struct admin *admin, const struct host_id *ids, unsigned id_count,
+                               struct stop_check *check)
+{
+    *check = (struct stop_check){0};
+    enum exit_code code = admin_take_view(admin, VIEW_MEMBERS, &check->view);
+    if (!code)
+        code = shards_check_access(admin, &check->view.shards);
+    if (!code)
+        code = view_check_members(admin, &check->view, ids, id_count);
+    if (code)
+        return code;
+    settle_view(admin->inquiry, &check->view);
+    judge(check, ids, id_count);
+    if (!check->shortage)
+        warn_of_doubts(admin, &check->view, ids, id_count);
+    else if (!check->shard->has_current)
+        code = admin_fail_with(admin, EXIT_CODE_UNAVAILABLE, "%s: %s", shard_name(check->shard).text,
+                               check->shard->detail);
+    return code;
+}

@@ -1,1 +1,0 @@
-areg_unit_tests(LIBRARIES areg_client_health)

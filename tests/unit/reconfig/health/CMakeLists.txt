@@ -1,0 +1,1 @@
+areg_unit_tests(LIBRARIES areg_reconfig_health)
