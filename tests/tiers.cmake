@@ -42,7 +42,8 @@ function(areg_test name tier)
         list(APPEND arg_ENVIRONMENT "AREG_EMULATOR=${emulator}") # for the programs that the test starts
     endif()
     if(AREG_COVERAGE)
-        list(APPEND arg_ENVIRONMENT LLVM_PROFILE_FILE=${AREG_PROFILES}/${name}/%m%c.profraw)
+        # With %c, the counters are a mapped file, so they survive kill -9. With %m, a program's processes share it.
+        list(APPEND arg_ENVIRONMENT LLVM_PROFILE_FILE=${PROJECT_BINARY_DIR}/counters/${name}/%m%c.profraw)
     endif()
     if(AREG_SANITIZE AND arg_LONG_WITH_SANITIZER)
         set(tier long)

@@ -196,7 +196,7 @@ void scan_deliver(struct machine *machine, machine_then_fn *then);
 void listing_fini(struct machine *machine);
 void listing_check_state(const struct machine *machine);
 
-/* ---------------------------------------------------------------- transact.c */
+/* ---------------------------------------------------------------- transaction_calls.c */
 
 void transact_begin(struct machine *machine);
 /** Whether the outcomes go to client/txn/, which joins the pieces of values itself. Allowed for any call. */

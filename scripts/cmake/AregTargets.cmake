@@ -75,11 +75,10 @@ if(AREG_FUZZ)
     add_link_options(-fsanitize=fuzzer-no-link)
 endif()
 
-# With %c, the counters are in a mapped file, so they survive kill -9. With %m, the processes of one program share it.
-set(AREG_PROFILES ${PROJECT_BINARY_DIR}/profiles)
+# tests/tiers.cmake names the files for the counters of each test. Other runs write none.
 function(areg_count_coverage library)
-    set(generate -fprofile-instr-generate=${AREG_PROFILES}/other/%m%c.profraw)
-    target_compile_options(${library} PRIVATE ${generate} -fcoverage-mapping "SHELL:-mllvm -runtime-counter-relocation")
+    target_compile_options(${library} PRIVATE -fprofile-instr-generate=/dev/null -fcoverage-mapping
+                           -fcoverage-compilation-dir=. "SHELL:-mllvm -runtime-counter-relocation")
     target_link_options(${library} INTERFACE -fprofile-instr-generate)
 endfunction()
 

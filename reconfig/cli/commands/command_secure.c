@@ -183,21 +183,21 @@ static void print_outcome(const struct allow_target *target, bool is_closed, str
 static enum exit_code change(struct allow_target *target, const struct secure_flags *flags)
 {
     const struct call *call = target->place.admin->call;
-    struct closing closing = {.place = &target->place, .closes = flags->closes, .is_forced = flags->is_forced};
-    enum exit_code code = closing_prepare(&closing);
+    struct secure_change change = {.place = &target->place, .closes = flags->closes, .is_forced = flags->is_forced};
+    enum exit_code code = secure_prepare(&change);
     if (code)
         return code;
-    const struct callers callers = {closing.caller_count, closing.callers};
+    const struct callers callers = {change.caller_count, change.callers};
     if (!call->flags.json)
         print_callers(callers);
-    code = !closing.has_recent_caller || confirm(call, flags)
-               ? closing_store(&closing)
+    code = !change.has_recent_caller || confirm(call, flags)
+               ? secure_store(&change)
                : call_fail(call, EXIT_CODE_REFUSED, "not confirmed; the cluster stays open");
     if (!code)
         code = allow_target_save(target);
     if (!code)
         print_outcome(target, flags->closes, callers);
-    free(closing.callers);
+    free(change.callers);
     return code;
 }
 

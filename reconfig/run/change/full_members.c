@@ -192,7 +192,7 @@ static enum exit_code judge(const struct audit *audit)
     return health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);
 }
 
-enum exit_code overflow_check(const struct shards *shards, const struct runs *runs)
+enum exit_code full_members_check(const struct shards *shards, const struct runs *runs)
 {
     struct audit *audit = calloc(1, sizeof *audit);
     struct voters *receivers = calloc(shards->count + 1, sizeof *receivers);

@@ -8,6 +8,6 @@
  * Ask the hosts that have received fragments or handoffs in the finished runs whether they have stored them. If a host
  * has found no room, warn, and return the exit code of status. No former member may be called removable then.
  */
-enum exit_code overflow_check(const struct shards *shards, const struct runs *runs) MUST_USE;
+enum exit_code full_members_check(const struct shards *shards, const struct runs *runs) MUST_USE;
 
 #endif

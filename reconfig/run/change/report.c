@@ -173,7 +173,7 @@ enum exit_code runs_report(const struct shards *shards, const struct runs *runs,
         if (run_code && !is_explained && !(run->rescue && run->error == AREG_ECANCELED)) /* A rescue says that once. */
             run_warn_of_failure(admin, run);
     }
-    const enum exit_code overflow = code ? EXIT_CODE_OK : overflow_check(shards, runs);
+    const enum exit_code overflow = code ? EXIT_CODE_OK : full_members_check(shards, runs);
     struct report report = {.runs = runs, .proposal = proposal};
     if (!overflow)
         find_discarded(shards, runs, &report);

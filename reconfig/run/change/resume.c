@@ -169,7 +169,7 @@ static enum exit_code resume(struct admin *admin, struct shards *shards, const s
     report_tell(admin, &(struct report){0});
     if (code == EXIT_CODE_OK && settled_count == 0)
         admin_show(admin, "nothing is pending");
-    return code ? code : overflow_check(shards, &(struct runs){.admin = admin, .completes_all = true});
+    return code ? code : full_members_check(shards, &(struct runs){.admin = admin, .completes_all = true});
 }
 
 enum exit_code resume_run(struct admin *admin, struct pace pace)

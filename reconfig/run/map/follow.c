@@ -328,7 +328,7 @@ enum exit_code follow_report(const struct follow *follow)
     const struct admin *admin = follow->admin;
     show_pools(follow);
     const enum exit_code overflow =
-        follow_is_done(follow) ? overflow_check(follow->shards, &follow->runs) : EXIT_CODE_OK;
+        follow_is_done(follow) ? full_members_check(follow->shards, &follow->runs) : EXIT_CODE_OK;
     tell_report(follow, overflow != EXIT_CODE_OK);
     for (unsigned i = 0; i < follow->obstacles.count; i++)
         admin_warn(admin, "no progress: %s", follow->obstacles.texts[i]);

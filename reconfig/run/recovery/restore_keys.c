@@ -135,11 +135,11 @@ enum exit_code restore_store_keys(const struct restore *restore, enum key_step s
 enum exit_code restore_close_cluster(const struct restore *restore)
 {
     struct allow_place place = {.admin = restore->admin};
-    struct closing closing = {.place = &place, .closes = true, .is_forced = true};
-    enum exit_code code = closing_prepare(&closing);
+    struct secure_change change = {.place = &place, .closes = true, .is_forced = true};
+    enum exit_code code = secure_prepare(&change);
     if (!code)
-        code = closing_store(&closing);
-    free(closing.callers);
+        code = secure_store(&change);
+    free(change.callers);
     allow_place_fini(&place);
     return code;
 }

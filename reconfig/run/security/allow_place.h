@@ -31,7 +31,7 @@ enum exit_code allow_place_edit(struct allow_place *place, const struct allow_ed
 bool allow_place_lacks(const struct allow_place *place, unsigned index);
 void allow_place_fini(struct allow_place *place);
 
-/* The single steps, for closing.h. */
+/* The single steps, for secure.h. */
 
 /** In the cluster, this needs an admin's key, and the list is complete only if allow_place_check() agrees. */
 enum exit_code allow_place_open(struct allow_place *place, enum view_kind kind) MUST_USE;

@@ -66,24 +66,24 @@ static enum exit_code check_obstacles(const struct allow_place *place, bool is_f
                               : EXIT_CODE_OK;
 }
 
-enum exit_code closing_prepare(struct closing *closing)
+enum exit_code secure_prepare(struct secure_change *change)
 {
-    struct allow_place *place = closing->place;
+    struct allow_place *place = change->place;
     enum exit_code code =
-        allow_place_open(place, closing->closes && !closing->is_forced ? VIEW_ALL_LIST : VIEW_ALL_QUICK);
-    if (!code && closing->closes)
-        code = check_obstacles(place, closing->is_forced);
+        allow_place_open(place, change->closes && !change->is_forced ? VIEW_ALL_LIST : VIEW_ALL_QUICK);
+    if (!code && change->closes)
+        code = check_obstacles(place, change->is_forced);
     if (!code)
         code = allow_place_check(place);
     if (code)
         return code;
-    const bool locks_out = closing->closes && !place->view.list->closing.is_closed;
-    closing->callers =
-        keyless_callers_collect(place->view.hosts, locks_out ? place->view.host_count : 0, &closing->caller_count);
-    if (!closing->callers)
+    const bool locks_out = change->closes && !place->view.list->closing.is_closed;
+    change->callers =
+        keyless_callers_collect(place->view.hosts, locks_out ? place->view.host_count : 0, &change->caller_count);
+    if (!change->callers)
         return admin_fail(place->admin, AREG_ENOMEM);
-    for (unsigned i = 0; i < closing->caller_count; i++)
-        closing->has_recent_caller |= closing->callers[i].idle_ms < RECENT_MS;
+    for (unsigned i = 0; i < change->caller_count; i++)
+        change->has_recent_caller |= change->callers[i].idle_ms < RECENT_MS;
     return EXIT_CODE_OK;
 }
 
@@ -125,13 +125,13 @@ static enum exit_code verify(const struct allow_place *place, enum host_security
         host_security_name(wanted));
 }
 
-enum exit_code closing_store(const struct closing *closing)
+enum exit_code secure_store(const struct secure_change *change)
 {
-    struct allow_place *place = closing->place;
-    const struct allow_closing wanted = {.is_closed = closing->closes, .version = allow_next_version(place->view.list)};
+    struct allow_place *place = change->place;
+    const struct allow_closing wanted = {.is_closed = change->closes, .version = allow_next_version(place->view.list)};
     const enum areg_error error = allow_create(&place->changes, NULL, 0, wanted);
     if (error)
         return admin_fail_with(place->admin, EXIT_CODE_ERROR, "%s; nothing was changed", error_sentence(error));
     const enum exit_code code = allow_place_store(place);
-    return code || place->is_file ? code : verify(place, closing->closes ? SECURITY_CLOSED : SECURITY_OPEN);
+    return code || place->is_file ? code : verify(place, change->closes ? SECURITY_CLOSED : SECURITY_OPEN);
 }

@@ -12,7 +12,7 @@
 /** The members of the cluster. Call view_drop() in any case. */
 enum exit_code admin_find_members(struct admin *admin, struct cluster_view *view) MUST_USE;
 
-struct closing {
+struct secure_change {
     /* Set by the command, which zeroes the rest. */
     struct allow_place *place;
     bool closes;    /* false: it opens */
@@ -24,8 +24,8 @@ struct closing {
 };
 
 /** Read the list, check the change, and find the callers. Nothing is changed. */
-enum exit_code closing_prepare(struct closing *closing) MUST_USE;
+enum exit_code secure_prepare(struct secure_change *change) MUST_USE;
 /** Store the change, and wait until the members act on it. */
-enum exit_code closing_store(const struct closing *closing) MUST_USE;
+enum exit_code secure_store(const struct secure_change *change) MUST_USE;
 
 #endif

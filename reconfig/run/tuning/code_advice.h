@@ -17,7 +17,7 @@ struct advise_flags {
 };
 
 /** The inputs and the result of one run of advise. */
-struct consultation {
+struct code_advice {
     /* Set by the command, which zeroes the rest. */
     struct admin *admin;
     struct advise_flags flags;
@@ -33,6 +33,6 @@ struct consultation {
 };
 
 /** It is no failure if no code meets the requirements. */
-enum exit_code consultation_run(struct consultation *it) MUST_USE;
+enum exit_code code_advice_run(struct code_advice *it) MUST_USE;
 
 #endif
