@@ -7,7 +7,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/run/tuning/code_advice.h"
+#include "reconfig/run/tuning/code_choice.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -24,7 +24,7 @@ static const char *print_ns(double ns, char text[UNITS_TEXT_BYTES])
     return units_print_duration((uint64_t)(ns / 1000) * 1000, text);
 }
 
-static void print_question(const struct code_advice *it)
+static void print_question(const struct code_choice *it)
 {
     char text[2][UNITS_TEXT_BYTES];
     const struct workload *workload = &it->workload;
@@ -50,7 +50,7 @@ static void print_question(const struct code_advice *it)
     puts("\n");
 }
 
-static const char *note_of(const struct code_advice *it, int index)
+static const char *note_of(const struct code_choice *it, int index)
 {
     const struct code_advice *advice = &it->advices.at[index];
     const bool is_present = it->has_cluster && code_equal(advice->code, it->current.code);
@@ -93,7 +93,7 @@ static const struct column code_columns[] = {{"code", -8, offsetof(struct code_r
                                              {"", -1, offsetof(struct code_row, note)},
                                              {0}};
 
-static void print_row(const struct code_advice *it, int index)
+static void print_row(const struct code_choice *it, int index)
 {
     const struct code_advice *advice = &it->advices.at[index];
     const struct forecast *forecast = &advice->forecast;
@@ -134,7 +134,7 @@ static void print_smallest(const struct advices *advices)
                code_print(smallest->code, code), 100 * (1 - smallest->disk / best->disk));
 }
 
-static void print_advices(const struct code_advice *it)
+static void print_advices(const struct code_choice *it)
 {
     const struct advices *advices = &it->advices;
     print_question(it);
@@ -184,7 +184,7 @@ static void print_latency_json(struct json_writer *json, const char *name, const
         json_null(json, name);
 }
 
-static void print_advice_json(struct json_writer *json, const struct code_advice *it, const struct code_advice *advice)
+static void print_advice_json(struct json_writer *json, const struct code_choice *it, const struct code_advice *advice)
 {
     char code[CODE_TEXT_BYTES];
     const struct forecast *forecast = &advice->forecast;
@@ -236,7 +236,7 @@ static void print_machines_json(struct json_writer *json, const struct machines 
     json_end_object(json);
 }
 
-static void print_json(const struct code_advice *it)
+static void print_json(const struct code_choice *it)
 {
     char code[CODE_TEXT_BYTES];
     struct json_writer json = json_begin_document(stdout);
@@ -258,7 +258,7 @@ static void print_json(const struct code_advice *it)
 /* ---------------------------------------------------------------- the command */
 
 /* Explain why no code meets the requirements, and name the nearest one. */
-static enum exit_code refuse(const struct code_advice *it)
+static enum exit_code refuse(const struct code_choice *it)
 {
     const struct advices *advices = &it->advices;
     char code[CODE_TEXT_BYTES];
@@ -286,7 +286,7 @@ static bool describe_workload(const struct advise_flags *flags)
            flags->host_count != NOT_GIVEN;
 }
 
-static enum exit_code consult(struct code_advice *it)
+static enum exit_code consult(struct code_choice *it)
 {
     const struct call *call = it->admin->call;
     it->has_cluster = call_names_cluster(call);
@@ -296,7 +296,7 @@ static enum exit_code consult(struct code_advice *it)
                                "a cluster, --hosts, --value, --reads-per-s and --writes-per-s");
     if (it->has_cluster && call->word_count > 0)
         it->admin->pool_name = call->words[0];
-    const enum exit_code code = code_advice_run(it);
+    const enum exit_code code = code_choice_run(it);
     if (code)
         return code;
     if (call->flags.json)
@@ -309,7 +309,7 @@ static enum exit_code consult(struct code_advice *it)
 
 static enum exit_code run_advise(struct call *call)
 {
-    struct code_advice it = {.admin = call->own,
+    struct code_choice it = {.admin = call->own,
                              .flags = {NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, 1, WINDOW_NS, {0}}};
     struct advise_flags *to = &it.flags;
     const struct flag flags[] = {

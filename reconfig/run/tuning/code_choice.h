@@ -1,6 +1,6 @@
 /* `advise`: measures what its options leave open, and lets reconfig/plan/advise.h rank the codes. */
-#ifndef RECONFIG_RUN_TUNING_CODE_ADVICE_H
-#define RECONFIG_RUN_TUNING_CODE_ADVICE_H
+#ifndef RECONFIG_RUN_TUNING_CODE_CHOICE_H
+#define RECONFIG_RUN_TUNING_CODE_CHOICE_H
 
 #include "reconfig/run/tuning/advice_flags.h"
 
@@ -17,7 +17,7 @@ struct advise_flags {
 };
 
 /** The inputs and the result of one run of advise. */
-struct code_advice {
+struct code_choice {
     /* Set by the command, which zeroes the rest. */
     struct admin *admin;
     struct advise_flags flags;
@@ -33,6 +33,6 @@ struct code_advice {
 };
 
 /** It is no failure if no code meets the requirements. */
-enum exit_code code_advice_run(struct code_advice *it) MUST_USE;
+enum exit_code code_choice_run(struct code_choice *it) MUST_USE;
 
 #endif

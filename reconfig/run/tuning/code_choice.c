@@ -1,4 +1,4 @@
-#include "reconfig/run/tuning/code_advice.h"
+#include "reconfig/run/tuning/code_choice.h"
 
 #include "core/text/append.h"
 #include "core/text/units.h"
@@ -12,7 +12,7 @@ static bool needs_rates(const struct advise_flags *flags)
 }
 
 /* Take the configuration of the pool's first readable shard as that of all its shards. */
-static enum exit_code find_current(struct code_advice *it, const struct shards *shards)
+static enum exit_code find_current(struct code_choice *it, const struct shards *shards)
 {
     const struct admin *admin = it->admin;
     if (!admin->inquiry->pool && admin->inquiry->cluster->pool_count > 1) {
@@ -30,7 +30,7 @@ static enum exit_code find_current(struct code_advice *it, const struct shards *
     return admin_fail_with(admin, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the current code is unknown");
 }
 
-static enum exit_code consult_shards(struct code_advice *it, const struct shards *shards)
+static enum exit_code consult_shards(struct code_choice *it, const struct shards *shards)
 {
     char window[UNITS_TEXT_BYTES];
     const bool watches = needs_rates(&it->flags);
@@ -54,7 +54,7 @@ static enum exit_code consult_shards(struct code_advice *it, const struct shards
     return EXIT_CODE_OK;
 }
 
-static enum exit_code consult_cluster(struct code_advice *it)
+static enum exit_code consult_cluster(struct code_choice *it)
 {
     struct shards shards;
     enum exit_code code = admin_look(it->admin, &shards);
@@ -68,7 +68,7 @@ static enum exit_code consult_cluster(struct code_advice *it)
 
 /* ---------------------------------------------------------------- workload and requirements */
 
-static void settle_workload(struct code_advice *it)
+static void settle_workload(struct code_choice *it)
 {
     const struct advise_flags *flags = &it->flags;
     struct workload *workload = &it->workload;
@@ -89,7 +89,7 @@ static void settle_workload(struct code_advice *it)
     it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;
 }
 
-enum exit_code code_advice_run(struct code_advice *it)
+enum exit_code code_choice_run(struct code_choice *it)
 {
     const enum exit_code code = it->has_cluster ? consult_cluster(it) : EXIT_CODE_OK;
     if (code)
