@@ -217,6 +217,7 @@ static bool answer_claim(struct sim *sim, const struct request *request, const s
     struct reply reply;
     struct store_txn *txn = host_begin(host, STORE_READ);
     const bool is_answered = replica_claim(host->replica, txn, request, &reply);
+    replica_check(host->replica);
     if (is_answered) {
         watch_told(sim, to->host_index, watch_answer(sim, to->host_index, txn, request, &reply));
         decisions_claimed_at_once(sim, to->host_index, request, &reply);
@@ -358,6 +359,7 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
         const struct promise_state before = decisions_state(sim, host_index, &job->items[i].request);
         const enum areg_error error = replica_write(host->replica, host->txn, host_now(sim, host_index),
                                                     &job->items[i].request, &reply, &has_reply);
+        replica_check(host->replica);
         if (error != AREG_OK)
             return error;
         if (reply.status == REPLY_FULL)
@@ -413,6 +415,7 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
         CHECK(handle_job(sim, host_index, job) == AREG_OK);
     if (sweeps)
         CHECK(replica_tick(host->replica, host->txn, host_now(sim, host_index)) == AREG_OK);
+    replica_check(host->replica);
     heartbeats_record(sim, host_index);
     if (PLANTED(PLANT_REPLY_BEFORE_COMMIT))
         release_replies(sim, host_index, host->batch);
@@ -485,6 +488,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
                                 host_now(sim, host_index) - host->batch_begin_ns);
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
+    replica_check(host->replica);
     const uint64_t serial = host->snapshot->map->serial;
     const bool has_changed = replica_has_changed_configs(host->replica);
     const bool has_news = has_changed || replica_has_news_for_worker(host->replica);

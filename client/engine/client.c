@@ -770,6 +770,8 @@ void client_check(const struct client *client)
         in_use += operation->state != OP_FREE && operation != client->search.lookup;
         const bool is_timed = operation->state != OP_FREE && operation->state != OP_ENDED;
         CHECK((operation->timer_place != 0) == is_timed);
+        if (operation->state == OP_DECIDING)
+            decision_check(operation);
     }
     CHECK(in_use == client->inflight_count + (client->trailing && client->has_told_trailing)); /* I12 */
 }

@@ -3,12 +3,7 @@
  * (docs/internals/protocol.md, "Decided pools"). phases.c and move.c find the configuration, and take the operation
  * back when it has a successor.
  *
- * Each step finds a value or completes one. Then choose_step() ends the operation, or chooses the next step:
- *
- *   LOOK      get-data
- *   CLAIM     get-data, and ask the members to refuse smaller tags from now on
- *   INHERIT   get-data in the predecessor, while this configuration is pending and has no value
- *   PUT       put-data of the operation's own value, or of the value that was found
+ * Each step (decision.h) finds a value or completes one. Then choose_step() ends the operation, or chooses the next.
  */
 #include "client/engine/engine.h"
 
@@ -72,7 +67,7 @@ static struct seen_tag last_seen(const struct client *client, const struct opera
 static bool holds_claim(const struct operation *operation)
 {
     const struct decision *decision = &operation->decision;
-    return decision->is_granted && tag_compare(decision->ballot, found_tag(operation)) > 0;
+    return decision->step == DECISION_GRANTED && tag_compare(decision->ballot, found_tag(operation)) > 0;
 }
 
 /* Whether a rescue has to give the found value a new version. */
@@ -86,8 +81,8 @@ static bool is_below_floor(const struct operation *operation)
 static struct voters adopters(const struct operation *operation)
 {
     const struct decision *decision = &operation->decision;
-    if (operation->kind != CLIENT_MOVE || operation->has_order || !decision->is_inherited || decision->has_listed ||
-        decision->must_send || operation->corrupt.bits)
+    if (operation->kind != CLIENT_MOVE || operation->has_order || decision->origin == ORIGIN_HERE ||
+        decision->has_listed || decision->must_send || operation->corrupt.bits)
         return (struct voters){0};
     return move_adopters(&operation->source->config, &operation->target->config);
 }
@@ -98,13 +93,6 @@ static bool can_put_found(const struct operation *operation)
     return operation->decision.has_value || (adopters(operation).bits && !operation->move.needs_value);
 }
 
-/* Whether another operation seems to be between its claim and its put. A bound is nobody's claim. */
-static bool has_rival(const struct decision *decision)
-{
-    return !tag_is_floor(decision->promised) && decision->promised.w != decision->ballot.w &&
-           tag_compare(decision->promised, tag_max(decision->newest, decision->ballot)) > 0;
-}
-
 /* ---------------------------------------------------------------- steps */
 
 static struct ask_options prepare(struct client *client, struct operation *operation, enum decision_step step,
@@ -113,9 +101,8 @@ static struct ask_options prepare(struct client *client, struct operation *opera
     struct decision *decision = &operation->decision;
     decision->step = step;
     decision->step_ns = now_ns;
-    decision->is_granted = false;
     operation->again_ns = UINT64_MAX;
-    view_set(&operation->view, view_ref(step == DECISION_INHERIT ? decision->parent : decision->view));
+    view_set(&operation->view, view_ref(decision_asks_parent(decision) ? decision->parent : decision->view));
     return operation_ask_options(client, operation, now_ns);
 }
 
@@ -136,15 +123,15 @@ static void look(struct client *client, struct operation *operation, uint64_t no
 }
 
 /* Only closed members count, so no put can complete in the predecessor without being seen here (S1). */
-static void inherit(struct client *client, struct operation *operation, uint64_t now_ns)
+static void ask_parent(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
 {
-    struct ask_options options = prepare(client, operation, DECISION_INHERIT, now_ns);
+    struct ask_options options = prepare(client, operation, step, now_ns);
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
     if (operation->kind == CLIENT_MOVE)
         options.donors = operation->move.donors;
     /* If a comparison finds the value lost, a put completes it. So that is no reason to wait for dead members. */
-    options.is_impatient |= operation->decision.comparison == COMPARISON_RUNS;
+    options.is_impatient |= step == DECISION_COMPARE;
     const bool wants_value =
         operation->decision.wants_value || (operation->kind == CLIENT_MOVE && operation->move.needs_value);
     const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
@@ -156,7 +143,7 @@ static void begin_inheriting(struct client *client, struct operation *operation,
 {
     if (operation_is_write(operation))
         operation->decision.wants_value = false;
-    inherit(client, operation, now_ns);
+    ask_parent(client, operation, DECISION_INHERIT, now_ns);
 }
 
 /* Without this wait, fast writers would overtake every put of a large value or over a slow link. */
@@ -215,15 +202,15 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     begin_deciding(client, operation, error, now_ns);
 }
 
-/* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
-static void pause_before(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
+/* Let a rival finish: wait for a random number of rounds. */
+static void begin_pause(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
     const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
     const uint64_t round_ns = u64_min(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
     const struct backoff backoff = {.first_ns = 2 * round_ns, .max_ns = PAUSE_ROUND_COUNT_MAX * round_ns};
     const uint64_t spread_ns = u64_min(backoff_ns(backoff, decision->pause_count), left_ns / 8);
-    const bool is_awaited = has_rival(decision) && !tag_equal(decision->promised, decision->outwaited);
+    const bool is_awaited = decision_has_rival(decision) && !tag_equal(decision->promised, decision->outwaited);
     const uint64_t asked_ns = is_awaited ? patience_ns_of(decision->promised.z) : 0;
     const uint64_t patience_ns = u64_min(asked_ns, left_ns / 2);
     if (patience_ns == asked_ns && is_awaited)
@@ -235,6 +222,11 @@ static void pause_before(struct client *client, struct operation *operation, enu
     operation_settle(client, operation);
 }
 
+static enum decision_step polite_pause(const struct decision *decision)
+{
+    return decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_PAUSE_BEFORE_LOOK : DECISION_PAUSE_BEFORE_CLAIM;
+}
+
 /* Only look until the intent is gone: a claim would overtake the puts of its transaction. */
 static void wait_for_intent(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -243,9 +235,9 @@ static void wait_for_intent(struct client *client, struct operation *operation, 
     operation->again_ns = now_ns + WAIT_NS_MIN + random_below(&client->random, spread_ns);
     decision->wants_value =
         operation->kind == CLIENT_GET && operation->carried.value.entry.value_bytes <= REFETCHED_BYTES_MAX;
-    decision->step = DECISION_LOOK;
-    decision->is_inherited = false; /* The predecessor tells when the change has ended. */
-    decision->comparison = COMPARISON_NONE;
+    decision->step = DECISION_PAUSE_BEFORE_LOOK;
+    decision->origin = ORIGIN_HERE; /* The predecessor tells when the change has ended. */
+    decision->has_compared = false;
     carried_fini(&operation->carried);
     view_set(&operation->view, view_ref(decision->view));
     operation_settle(client, operation);
@@ -256,7 +248,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
                 uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    const struct tag dead_min = decision->is_granted ? decision->dead_min : TAG_ZERO;
+    const struct tag dead_min = decision->step == DECISION_GRANTED ? decision->dead_min : TAG_ZERO;
     const struct ask_options options = prepare(client, operation, DECISION_PUT, now_ns);
     struct coded_value value;
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
@@ -276,7 +268,8 @@ static void put(struct client *client, struct operation *operation, struct tag t
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     coded_value_fini(&value);
     carried_fini(&operation->carried);
-    decision->is_inherited = decision->is_lost = decision->must_send = false;
+    decision->origin = ORIGIN_HERE;
+    decision->must_send = false;
     decision->newest = tag_max(decision->newest, tag);
     operation_replace_corrupt(operation);
     if (operation->kind == CLIENT_MOVE)
@@ -323,7 +316,7 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         return;
     }
     const bool is_old = tag_compare(attempts->version, found_floor(operation)) < 0 && !PLANTED(PLANT_DROP_OLD_VERSION);
-    if (tag_is_zero(attempts->first) || decision->is_lost || is_old ||
+    if (tag_is_zero(attempts->first) || decision->origin == ORIGIN_LOST || is_old ||
         !tag_equal(attempts->parent, found_version(operation))) {
         attempts->version = decision->ballot;
         attempts->parent = found_version(operation);
@@ -337,7 +330,7 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         attempts->first = attempts->version;
     attempts->last_tag = decision->ballot;
     operation->outcome.value_bytes = value.entry.value_bytes;
-    if (decision->is_lost)
+    if (decision->origin == ORIGIN_LOST)
         lineage_init_over_lost(&value.lineage, attempts->version);
     else if (!operation->carried.view)
         init_first_lineage(operation, &value.lineage, attempts->version);
@@ -389,8 +382,8 @@ static void write_own(struct client *client, struct operation *operation, uint64
         put_own(client, operation, now_ns);
     else if (holds_claim(operation))
         put_empty(client, operation, now_ns);
-    else if ((has_rival(&operation->decision) && !operation->hold.id) || operation->decision.denied_count > 1)
-        pause_before(client, operation, DECISION_CLAIM, now_ns);
+    else if ((decision_has_rival(&operation->decision) && !operation->hold.id) || operation->decision.denied_count > 1)
+        begin_pause(client, operation, DECISION_PAUSE_BEFORE_CLAIM, now_ns);
     else
         claim(client, operation, now_ns);
 }
@@ -423,7 +416,7 @@ static void complete_found(struct client *client, struct operation *operation, u
         return;
     }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
-    const bool can_help = !decision->is_inherited && !carried->is_complete && !is_below_floor(operation) &&
+    const bool can_help = decision->origin == ORIGIN_HERE && !carried->is_complete && !is_below_floor(operation) &&
                           !found_is_below_timer(operation) &&
                           tag_compare(found_tag(operation), decision->promised) >= 0;
     if (can_put_found(operation) && holds_claim(operation)) {
@@ -440,15 +433,15 @@ static void complete_found(struct client *client, struct operation *operation, u
     /* If only a bound forbids the put, there is no writer to wait for. */
     const bool is_below_bound =
         tag_is_floor(decision->promised) && tag_compare(decision->promised, found_tag(operation)) > 0;
-    if (decision->is_inherited && !can_put_found(operation))
-        inherit(client, operation, now_ns);
-    else if (holds_claim(operation) || is_below_bound || (decision->step == DECISION_INHERIT && !has_rival(decision)))
+    if (decision->origin != ORIGIN_HERE && !can_put_found(operation))
+        ask_parent(client, operation, DECISION_INHERIT, now_ns);
+    else if (holds_claim(operation) || is_below_bound ||
+             (decision_asks_parent(decision) && !decision_has_rival(decision)))
         claim(client, operation, now_ns);
     else if (can_help)
         look(client, operation, now_ns);
     else
-        pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
-                     now_ns);
+        begin_pause(client, operation, polite_pause(decision), now_ns);
 }
 
 /*
@@ -458,7 +451,7 @@ static void complete_found(struct client *client, struct operation *operation, u
 static bool may_be_complete_before(const struct operation *operation)
 {
     const struct decision *decision = &operation->decision;
-    return decision->parent && !decision->is_inherited && decision->comparison == COMPARISON_NONE &&
+    return decision->parent && decision->origin == ORIGIN_HERE && !decision->has_compared &&
            operation->kind != CLIENT_MOVE && !(operation_is_write(operation) && operation->write.may_have_effect) &&
            !tag_equal(found_version(operation), found_tag(operation)) && !found_is_below_timer(operation);
 }
@@ -483,7 +476,7 @@ static bool is_hold_late(const struct operation *operation)
                                 ? !operation->carried.is_complete
                                 : operation->hold.id && !operation_is_write(operation) && !operation->sees_intents;
     return needs_look && operation->decision.step == DECISION_LOOK && !operation->decision.has_looked_again &&
-           has_rival(&operation->decision);
+           decision_has_rival(&operation->decision);
 }
 
 static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -519,15 +512,14 @@ static void choose_step(struct client *client, struct operation *operation, uint
     } else if ((operation->kind == CLIENT_GET && !decision->wants_value) || is_hold_late(operation)) {
         decision->has_looked_again = is_hold_late(operation) || decision->has_looked_again;
         decision->wants_value |= operation->kind == CLIENT_GET;
-        decision->is_inherited = false;
+        decision->origin = ORIGIN_HERE;
         look(client, operation, now_ns);
     } else if (!carried->view || is_hasty ||
                (carried->is_complete &&
                 (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
         finish(client, operation, applied, now_ns);
     } else if (may_be_complete_before(operation)) {
-        decision->comparison = COMPARISON_RUNS;
-        inherit(client, operation, now_ns);
+        ask_parent(client, operation, DECISION_COMPARE, now_ns);
     } else {
         complete_found(client, operation, now_ns);
     }
@@ -540,6 +532,14 @@ void decide_note_unreadable(struct operation *operation)
     const struct ask *ask = &operation->ask;
     for (unsigned i = 0; i < ask->candidate_count && ask->chosen < 0; i++)
         operation->decision.must_fetch |= candidate_position_count(&ask->candidates[i]) >= ask->config->code.k;
+}
+
+static void end_claim(struct decision *decision, bool is_granted)
+{
+    if (is_granted)
+        decision->step = DECISION_GRANTED;
+    else
+        decision->denied_count++;
 }
 
 /* Keep the result of a get-data. Any value in this configuration counts before the predecessor's. */
@@ -557,14 +557,12 @@ static void keep_found(struct operation *operation)
     }
     if (decision->step == DECISION_CLAIM) {
         decision->ballot = ask->granted;
-        decision->is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS);
         decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
-        decision->denied_count += !decision->is_granted;
+        end_claim(decision, !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS));
     }
-    if (ask->chosen < 0 && decision->is_inherited && decision->step != DECISION_INHERIT)
+    if (ask->chosen < 0 && decision->origin != ORIGIN_HERE && decision->step != DECISION_INHERIT)
         return;
-    decision->is_inherited = decision->step == DECISION_INHERIT;
-    decision->is_lost = false;
+    decision->origin = decision->step == DECISION_INHERIT ? ORIGIN_INHERITED : ORIGIN_HERE;
     decision->has_value = ask->wants_value;
     carried_fini(carried);
     if (ask->chosen < 0)
@@ -573,8 +571,8 @@ static void keep_found(struct operation *operation)
     /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
     const bool must_move =
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
-    carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation) &&
-                           !decision->must_send && !found_is_below_timer(operation);
+    carried->is_complete = ask->is_complete && !(decision->origin == ORIGIN_INHERITED && must_move) &&
+                           !is_below_floor(operation) && !decision->must_send && !found_is_below_timer(operation);
     if (operation->view->config.kind == POOL_PLAIN)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }
@@ -586,7 +584,7 @@ static bool goes_over_lost(const struct operation *operation)
         return false;
     if (operation_is_write(operation)) /* After its first put, the lost value may be its own. */
         return !operation->write.is_conditional && !operation->write.may_have_effect;
-    return operation->has_order && operation->decision.is_inherited && operation->carried.view &&
+    return operation->has_order && operation->decision.origin != ORIGIN_HERE && operation->carried.view &&
            (operation->order.is_forced || operation->order.on_lost != ON_LOST_KEEP);
 }
 
@@ -606,11 +604,10 @@ static void keep_lost(struct operation *operation)
     }
     if (decision->step == DECISION_CLAIM) {
         decision->ballot = tag_max(decision->ballot, ask->granted);
-        decision->is_granted = !ask->is_denied && tag_compare(decision->ballot, decision->newest) > 0;
         decision->dead_min = TAG_ZERO;
-        decision->denied_count += !decision->is_granted;
+        end_claim(decision, !ask->is_denied && tag_compare(decision->ballot, decision->newest) > 0);
     }
-    decision->is_lost = decision->is_inherited = true; /* The predecessor's value does not count. */
+    decision->origin = ORIGIN_LOST; /* The predecessor's value does not count. */
     if (operation_is_write(operation))
         carried_fini(&operation->carried);
     else
@@ -653,9 +650,8 @@ static void end_step(struct client *client, struct operation *operation, uint64_
     if (needs_other_kind(operation))
         phase_refuse_pool(client, operation);
     else if (is_overtaken)
-        pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
-                     now_ns);
-    else if (!operation->carried.view && decision->parent && !decision->is_inherited)
+        begin_pause(client, operation, polite_pause(decision), now_ns);
+    else if (!operation->carried.view && decision->parent && decision->origin == ORIGIN_HERE)
         begin_inheriting(client, operation, now_ns);
     else
         choose_step(client, operation, now_ns);
@@ -670,7 +666,7 @@ static void end_comparison(struct client *client, struct operation *operation, u
         operation->carried.is_complete = tag_equal(lineage_version(lineage, ask->tag), found_version(operation));
         operation->carried.unconfirmed = (struct voters){0};
     }
-    operation->decision.comparison = COMPARISON_DONE;
+    operation->decision.has_compared = true;
     operation_close_ask(client, operation);
     choose_step(client, operation, now_ns);
 }
@@ -698,15 +694,15 @@ static void meet_overrun(struct client *client, struct operation *operation, uin
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
-    if (ask->config && ask->state == ASK_WAITING && ask->was_overrun && operation->decision.step != DECISION_INHERIT)
+    if (ask->config && ask->state == ASK_WAITING && ask->was_overrun && !decision_asks_parent(&operation->decision))
         meet_overrun(client, operation, now_ns);
     else if (ask->config ? ask->state == ASK_WAITING : now_ns < operation->again_ns)
         operation_settle(client, operation);
-    else if (!ask->config && operation->decision.step == DECISION_CLAIM)
+    else if (operation->decision.step == DECISION_PAUSE_BEFORE_CLAIM)
         claim(client, operation, now_ns);
-    else if (!ask->config)
+    else if (operation->decision.step == DECISION_PAUSE_BEFORE_LOOK)
         look(client, operation, now_ns);
-    else if (operation->decision.comparison == COMPARISON_RUNS)
+    else if (operation->decision.step == DECISION_COMPARE)
         end_comparison(client, operation, now_ns);
     else if (ask->error == AREG_EFULL && ask->is_claim && ask->growth == GROWTH_UNKNOWN)
         measure(client, operation, now_ns);
@@ -749,7 +745,7 @@ void decide_begin_rescue(struct client *client, struct operation *operation, str
                                   .must_fetch = decision->must_fetch,
                                   .newest = tag_max(operation->move.newest, version_floor),
                                   .version_floor = version_floor,
-                                  .is_inherited = true,
+                                  .origin = ORIGIN_INHERITED,
                                   .has_value = true};
     if (operation->carried.view)
         claim(client, operation, now_ns);
@@ -762,7 +758,7 @@ void decide_begin_move(struct client *client, struct operation *operation, uint6
     operation->decision = (struct decision){.view = view_ref(operation->target),
                                             .parent = view_ref(operation->source),
                                             .newest = found_tag(operation),
-                                            .is_inherited = true,
+                                            .origin = ORIGIN_INHERITED,
                                             .has_value = true};
     if (operation->source->config.kind == POOL_PLAIN)
         lineage_init_root(&operation->carried.value.lineage, found_tag(operation));
@@ -780,8 +776,9 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     view_set(&decision->view, view_ref(operation->view));
     view_set(&decision->parent, view_ref(parent));
     carried_fini(&operation->carried);
-    decision->is_inherited = decision->is_granted = decision->is_lost = decision->must_fetch = false;
-    decision->comparison = COMPARISON_NONE;
+    decision->step = DECISION_BEGINNING;
+    decision->origin = ORIGIN_HERE;
+    decision->must_fetch = decision->has_compared = false;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;

@@ -16,6 +16,7 @@
  *   decide.c       reads, writes and moves inside one decided configuration
  *   follow_up.c    remembers the handle's own intents, whose next puts need no claim
  *   key_holds.c    asks for holds, and releases them
+ *   decision.c     the state of such an operation, and its invariants
  *   found.c        what the value that decide.c has found means for the operation
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
@@ -38,6 +39,7 @@
 
 #include "client/dap/config.h"
 #include "client/engine/client.h"
+#include "client/engine/decision.h"
 #include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
@@ -190,51 +192,6 @@ struct carried {
     struct voters holders;     /* members of `view` that have it */
     struct voters unconfirmed; /* members of `view` to be told when it is complete */
     bool is_complete;          /* an operation with this tag has completed */
-};
-
-enum decision_step { DECISION_LOOK, DECISION_CLAIM, DECISION_INHERIT, DECISION_PUT };
-
-/** The puts of a write's own value. Each of them may take effect later, but at most one does. Zero: there was none. */
-struct attempts {
-    struct tag plain;    /* its tag in a plain configuration, if the pool became decided during the write */
-    struct tag first;    /* its first version; all have the same `w` */
-    struct tag version;  /* its last version, */
-    struct tag parent;   /* and the version that this one replaces */
-    struct tag last_tag; /* of its last put in the present configuration */
-};
-
-/** The state of an operation in decided configurations. The value that it has found is in `carried`. */
-struct decision {
-    struct view *view;        /* one reference; NULL: none was reached yet, and no other field is valid */
-    struct view *parent;      /* the predecessor, if `view` may be pending; one reference; else NULL */
-    enum decision_step step;  /* during a pause: the next step */
-    struct tag ballot;        /* of the last claim */
-    struct tag promised;      /* the largest promise that the last get-data has shown */
-    struct tag outwaited;     /* a promise whose put has had all the time that its ballot asks for */
-    struct tag newest;        /* the largest tag of an entry that was seen */
-    struct tag dead_min;      /* after a granted claim: the tag that follows the one it has found */
-    struct tag version_floor; /* of a rescue: a value with a smaller version gets a new one */
-    struct tag base_floor;    /* the floor of the last configuration in which the base has matched an absent key */
-    struct attempts attempts;
-    bool is_granted;       /* the last step was a claim that a quorum has granted */
-    bool is_inherited;     /* `carried` is the predecessor's value, or shows that it has none */
-    bool is_lost;          /* the register's value cannot be read, and this write replaces it */
-    bool has_leapt;        /* `newest` was raised, because too few records are intact */
-    bool wants_value;      /* get-data fetches the fragments */
-    bool has_value;        /* `carried` has them */
-    bool must_fetch;       /* in this configuration, even without `wants_value`: see decide_note_unreadable() */
-    bool has_listed;       /* a member has listed an entry, whose tag only a put with fragments can declare dead */
-    bool has_looked_again; /* a read with a hold has given a granted claim the time for its put */
-    bool must_send;        /* of a move: a member could not adopt its fragment, and is still without it */
-    bool will_write;       /* as far as is known, the operation's own value has yet to be put */
-    enum { COMPARISON_NONE, COMPARISON_RUNS, COMPARISON_DONE } comparison; /* of a found value with the predecessor's */
-    unsigned denied_count;
-    unsigned pause_count;
-    unsigned wait_count;  /* of the latest looks in a row that have found an intent */
-    unsigned spare_count; /* values of `w` above the ballot's, reserved for follow-up puts */
-    uint64_t step_ns;     /* when the step began */
-    uint64_t put_ns;      /* how long the last put took, if it was overtaken */
-    uint64_t round_ns;    /* the longest step so far */
 };
 
 struct seen_tag {

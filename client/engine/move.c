@@ -489,7 +489,7 @@ static bool must_read_source_again(const struct operation *operation)
     const struct ask *ask = &operation->ask;
     if (!operation->has_order || !ask->config)
         return false;
-    return ask->error == AREG_ESTALE || (operation->state == OP_DECIDING && !operation->decision.is_inherited &&
+    return ask->error == AREG_ESTALE || (operation->state == OP_DECIDING && operation->decision.origin == ORIGIN_HERE &&
                                          ask->kind == ASK_GET_DATA && ask->state == ASK_DONE && ask->chosen < 0);
 }
 

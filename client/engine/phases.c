@@ -525,7 +525,7 @@ static bool jump_if_retired(struct client *client, struct operation *operation, 
 static void proceed_deciding(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
-    const bool is_closed = ask->next.bytes > 0 && operation->decision.step != DECISION_INHERIT;
+    const bool is_closed = ask->next.bytes > 0 && !decision_asks_parent(&operation->decision);
     if (is_closed && (ask->state != ASK_WAITING || ask->first.bits || ask->is_excusing))
         leave_for_next(client, operation, now_ns);
     else

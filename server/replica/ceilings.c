@@ -47,7 +47,7 @@ static enum areg_error load_one(struct membership *membership, struct store_txn 
 
 static bool is_worth_telling(const struct membership *membership)
 {
-    return atomic_load(&membership->ceiling.bound_z) > 0 && !membership->is_retired;
+    return atomic_load(&membership->ceiling.bound_z) > 0 && membership->stage == MEMBERSHIP_ACTIVE;
 }
 
 /* If a host has more bounds than a HELLO may have, the newest configurations go first. */
@@ -90,7 +90,7 @@ enum areg_error ceilings_lower(struct replica *replica, struct store_txn *txn)
     for (uint32_t i = 0; i < replica->memberships.count && error == AREG_OK; i++) {
         const struct membership *membership = replica->memberships.all[i];
         const uint64_t bound_z = PLANTED(PLANT_STOP_FORGETS_BOUND) ? 0 : atomic_load(&membership->ceiling.bound_z);
-        if (atomic_load(&membership->ceiling.z) > bound_z && !membership->is_retired)
+        if (atomic_load(&membership->ceiling.z) > bound_z && membership->stage == MEMBERSHIP_ACTIVE)
             error = store_ceiling_put(txn, membership->slot, bound_z);
     }
     return error;

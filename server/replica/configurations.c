@@ -275,7 +275,8 @@ static enum areg_error note_refused(struct replica *replica, struct store_txn *t
     replica->changes_configs = true;
     for (uint32_t i = 0; i < replica->memberships.count && error == AREG_OK; i++) {
         struct membership *membership = replica->memberships.all[i];
-        if (membership->is_retired || membership->config.members[membership->member_index].incarnation != 0)
+        if (membership->stage >= MEMBERSHIP_RETIRED ||
+            membership->config.members[membership->member_index].incarnation != 0)
             continue;
         membership->speaks = false;
         hint_feed_add_change(&replica->hints, membership->shard, membership->slot, HINT_CONFIG);

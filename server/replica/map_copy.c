@@ -84,7 +84,7 @@ static enum areg_error drop(struct replica *replica, struct membership *membersh
     const struct seat seat = seat_of(membership, txn);
     bool is_news;
     const bool is_pool_deleted = is_deleted(replica->map.written, atomic_load(&replica->map.stored), membership->shard);
-    if (membership->is_retired || membership->retires)
+    if (membership->next_stage >= MEMBERSHIP_RETIRED)
         return is_pool_deleted ? configurations_release(replica, txn, membership->shard) : AREG_OK;
     memberships_retire(&replica->memberships, membership);
     enum areg_error error = configurations_touch(replica, membership->shard);

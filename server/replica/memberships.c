@@ -133,19 +133,24 @@ static struct membership *change(struct memberships *memberships, struct members
 
 void memberships_retire(struct memberships *memberships, struct membership *membership)
 {
-    change(memberships, membership)->retires = true;
+    if (membership->next_stage == MEMBERSHIP_ACTIVE)
+        change(memberships, membership)->next_stage = MEMBERSHIP_RETIRED;
 }
 
 void memberships_empty(struct memberships *memberships, struct membership *membership)
 {
-    CHECK(membership->is_retired); /* I10 */
-    change(memberships, membership)->empties = true;
+    CHECK(membership->stage >= MEMBERSHIP_RETIRED); /* I10 */
+    change(memberships, membership)->next_stage = MEMBERSHIP_EMPTIED;
 }
 
 void memberships_empty_again(struct memberships *memberships, struct membership *membership)
 {
-    memberships->emptied_count -= membership->is_emptied;
-    membership->is_emptied = membership->empties = false;
+    if (membership->stage == MEMBERSHIP_EMPTIED) {
+        membership->stage = MEMBERSHIP_RETIRED;
+        memberships->emptied_count--;
+    }
+    if (membership->next_stage == MEMBERSHIP_EMPTIED)
+        membership->next_stage = MEMBERSHIP_RETIRED;
 }
 
 void memberships_speak(struct memberships *memberships, struct membership *membership)
@@ -160,7 +165,7 @@ void memberships_raise(struct memberships *memberships, struct membership *membe
 
 void memberships_remove(struct memberships *memberships, struct membership *membership)
 {
-    CHECK(membership->is_emptied);
+    CHECK(membership->stage == MEMBERSHIP_EMPTIED);
     _Atomic(struct membership *) *link = head_of(memberships, membership->shard);
     while (atomic_load(link) && atomic_load(link) != membership)
         link = &atomic_load(link)->next;
@@ -171,21 +176,19 @@ void memberships_remove(struct memberships *memberships, struct membership *memb
 
 static void settle_one(struct memberships *memberships, struct membership *membership, bool is_committed)
 {
-    if (is_committed && membership->retires && !membership->is_retired) {
-        membership->is_retired = true;
-        memberships->retired_count++;
+    if (is_committed && membership->next_stage != membership->stage) {
+        memberships->retired_count += membership->stage == MEMBERSHIP_ACTIVE;
+        memberships->emptied_count += membership->next_stage == MEMBERSHIP_EMPTIED;
+        membership->stage = membership->next_stage;
     }
-    if (is_committed && membership->empties && !membership->is_emptied) {
-        membership->is_emptied = true;
-        memberships->emptied_count++;
-    }
+    membership->next_stage = membership->stage;
     if (is_committed && membership->speaks)
         atomic_store_explicit(&membership->is_silent, false, memory_order_release);
     if (is_committed && membership->ceiling.raised_z > 0)
         atomic_store(&membership->ceiling.z, membership->ceiling.raised_z);
     membership->ceiling.raised_z = 0;
     membership->leaves &= is_committed;
-    membership->retires = membership->empties = membership->speaks = membership->has_news = false;
+    membership->speaks = membership->has_news = false;
 }
 
 static void settle_joining(struct memberships *memberships, bool is_committed)

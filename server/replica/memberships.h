@@ -31,6 +31,13 @@ struct ceiling {
     uint64_t raised_z; /* by the open transaction; 0: it is not */
 };
 
+/** A membership goes through these in order. Only memberships_empty_again() takes it back. */
+enum membership_stage {
+    MEMBERSHIP_ACTIVE,
+    MEMBERSHIP_RETIRED, /* a later configuration is finalized, or the pool is deleted */
+    MEMBERSHIP_EMPTIED, /* and its data is deleted */
+};
+
 struct membership {
     _Atomic(struct membership *) next; /* private: an earlier membership in the same list */
     uint32_t shard;
@@ -41,12 +48,10 @@ struct membership {
     bool is_restored;      /* it is from before --accept-data */
     struct ceiling ceiling;
 
-    /* Used only by the writer thread. The `is_` flags are committed; the others wait for memberships_settle(). */
-    bool is_retired;
-    bool retires;
-    bool is_emptied; /* retired, and its data is deleted */
-    bool empties;
-    bool speaks; /* the host has registered: clear `is_silent` */
+    /* Used only by the writer thread. `next_stage`, `speaks` and `leaves` wait for memberships_settle(). */
+    enum membership_stage stage;      /* as committed */
+    enum membership_stage next_stage; /* as the open transaction shows it */
+    bool speaks;                      /* the host has registered: clear `is_silent` */
     bool leaves;
     bool has_heard_successor; /* a WRITE_CONFIG has come since the host's start */
     bool has_news;            /* private: it is in the list `changed` */

@@ -62,7 +62,7 @@ static enum areg_error mark_shared(struct replica *replica, const struct seat *s
                                    struct slice key, struct stored_register *marked)
 {
     const struct membership *other = memberships_find(&replica->memberships, seat->config->shard, id);
-    if (!other || other->is_retired || other->retires)
+    if (!other || other->next_stage >= MEMBERSHIP_RETIRED)
         return AREG_OK;
     struct stored_register held;
     const enum areg_error error = store_register_get(seat->txn, other->slot, key, &held);

@@ -140,7 +140,7 @@ void reply_begin(const struct request *request, struct reply *reply)
 static enum areg_error answer_next(const struct membership *membership, const struct seat *seat, struct reply *reply)
 {
     const enum areg_error error = config_answer_next(seat, reply);
-    if (PLANTED(PLANT_EMPTY_AFTER_RETIRING) && membership->is_emptied) {
+    if (PLANTED(PLANT_EMPTY_AFTER_RETIRING) && membership->stage == MEMBERSHIP_EMPTIED) {
         reply->status = REPLY_OK;
         reply->next = (struct link){0};
     }
@@ -312,7 +312,7 @@ static enum areg_error keep_handoffs(struct replica *replica, const struct seat 
 {
     const struct membership *parent =
         memberships_find(&replica->memberships, seat->config->shard, seat->config->parent);
-    if (!parent || parent->is_retired)
+    if (!parent || parent->stage >= MEMBERSHIP_RETIRED)
         return AREG_OK;
     const struct seat parent_seat = seat_of(parent, seat->txn);
     struct adopt_effect adoption = {.put = *effect};

@@ -147,6 +147,9 @@ bool replica_may_confirm_soon(const struct replica *replica, uint32_t slot, stru
 /** Any thread: whether commits wait for watchers_collect(). */
 bool replica_has_hints(const struct replica *replica);
 
+/** Assert the invariants, between any two calls. No other thread may use the replica, so only tests can call it. */
+void replica_check(const struct replica *replica);
+
 /** The name under which the store keeps the payload of MESSAGE_SCRUBBED. */
 #define REPLICA_SCRUB_NAME "scrub"
 /** The same for MESSAGE_WRITE_MAP. */

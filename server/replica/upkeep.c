@@ -111,7 +111,7 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
         if (!item)
             break;
         struct membership *membership = memberships_from(&replica->memberships, item->slot);
-        if (!membership || membership->slot != item->slot || membership->is_retired)
+        if (!membership || membership->slot != item->slot || membership->stage >= MEMBERSHIP_RETIRED)
             continue;
         const struct seat seat = upkeep_seat(replica, membership, txn, item->key, now_ns);
         struct answer_effect effect;
@@ -173,7 +173,7 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
 {
     struct recovery_scan *scan = &replica->recovery;
     const struct membership *membership = memberships_from(&replica->memberships, scan->slot);
-    while (membership && membership->is_retired)
+    while (membership && membership->stage >= MEMBERSHIP_RETIRED)
         membership = memberships_from(&replica->memberships, membership->slot + 1);
     if (!membership) {
         if (scan->is_wanted_again)
@@ -284,7 +284,7 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
     struct deletion deletion = {.txn = txn, .scan = scan, .entry_count_max = u64_min(owed_count, DELETE_PER_TICK_MAX)};
     for (uint32_t i = 0; i < replica->memberships.count && deletion.entry_count < deletion.entry_count_max; i++) {
         struct membership *membership = replica->memberships.all[i];
-        if (!membership->is_retired || membership->is_emptied)
+        if (membership->stage != MEMBERSHIP_RETIRED)
             continue;
         const enum areg_error error = delete_registers(replica, membership, &deletion, now_ns);
         if (error != AREG_OK)
@@ -320,7 +320,7 @@ static enum areg_error remove_some(struct replica *replica, struct store_txn *tx
     scan->has_removed = true;
     for (uint32_t i = 0, count = 0; i < replica->memberships.count && error == AREG_OK; i++) {
         struct membership *membership = replica->memberships.all[i];
-        if (!membership->is_emptied)
+        if (membership->stage != MEMBERSHIP_EMPTIED)
             continue;
         if (membership->remove_ns <= now_ns + REPLICA_LINGER_NS / 4 && count++ < REMOVE_PER_TICK)
             error = remove_one(replica, membership, txn);
