@@ -6,6 +6,7 @@
 #   --checks    the tools that check the sources, the manual pages and the completions
 #   --tests     the programs that tests use beside areg: valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus,
 #               matplotlib, which draws reports, S3 clients, and a browser
+#   --coverage  clang and its tools, for scripts/coverage.sh and scripts/mutants.py
 #   --packages  the tools that build and check Debian packages
 #   --full      those of the long tests, which make and boot a bare Debian, build the container image, and use the
 #               languages of docs/use/languages.md
@@ -44,11 +45,15 @@ for flag; do
     case $flag in
     --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) ;;
     --tests) add_test_packages ;;
+    --coverage) packages+=(clang libclang-rt-dev lld llvm python3-clang) ;;
     --packages) packages+=(debhelper dh-python lintian) ;;
     --full) add_full_packages ;;
     # The package without a version in its name would remove gcc-multilib.
     --arm64) packages+=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user) ;;
-    *) echo "usage: scripts/setup.sh [--checks] [--tests] [--packages] [--full] [--arm64] | --list" >&2 && exit 2 ;;
+    *)
+        echo "usage: scripts/setup.sh [--checks] [--tests] [--coverage] [--packages] [--full] [--arm64] | --list" >&2
+        exit 2
+        ;;
     esac
 done
 mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
