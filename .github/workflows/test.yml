@@ -9,7 +9,7 @@ jobs:
     container:
       # Only the linters of this release fail a test.
       image: debian:12
-      # Tests make their own network and mount namespaces, and leave orphans for an init to reap.
+      # Tests make their own network and mount namespaces, and need an init that reaps orphaned processes.
       options: --privileged --init
     steps:
       - run: apt-get update -q && apt-get install -qy --no-install-recommends ca-certificates git

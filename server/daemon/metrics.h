@@ -282,7 +282,7 @@ static const struct metric METRICS[] = {
     GAUGE("rebalancer.serial", "", repair.rebalancer.serial, "number of the map that it follows"),
     GAUGE("rebalancer.left", "", repair.rebalancer.left_count, "shards that it has yet to check or to change"),
     GAUGE("rebalancer.moving", "", repair.rebalancer.moving_count, "those of them whose change has begun"),
-    GAUGE("rebalancer.waiting", "", repair.rebalancer.waiting_count, "those of them that are held up"),
+    GAUGE("rebalancer.waiting", "", repair.rebalancer.waiting_count, "those of them that are blocked"),
     TEXT(FIGURE_HELD_UP, held_up, "what holds the work up, with the next step; empty: nothing"),
     TEXT(FIGURE_SECURITY_STATE, security_state, "`off`: the host has no key; `open`: it has one, and also serves "
         "connections without a key; `closed`: only listed keys get in", .states = "off open closed"),
