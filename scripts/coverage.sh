@@ -26,10 +26,9 @@ done
 
 rm -rf build/cov/counters build/cov/mutant.c
 if (($#)); then
-    [[ -d build/cov/profiles ]] || { echo "coverage: run it without arguments first" >&2 && exit 2; }
     selection=(-R "$(IFS='|' && echo "$*")")
     # The first build finds new tests.
-    scripts/build.sh cov areg_core || exit 1
+    scripts/setup.sh --coverage && scripts/build.sh cov areg_core || exit 1
     mapfile -t targets < <(scripts/profiles.py targets "${selection[1]/simulator/sim.campaign}")
     ((${#targets[@]})) && [[ ${targets[0]} ]] || { echo "coverage: no test has such a name" >&2 && exit 2; }
     scripts/build.sh cov "${targets[@]}" || exit 1

@@ -28,8 +28,9 @@ BUILD = ROOT / "build/cov"
 COUNTERS = BUILD / "counters"  # tests/tiers.cmake gives each test a folder here
 PROFILES = BUILD / "profiles"
 MUTANT_SOURCE = BUILD / "mutant.c"
-# What scripts run, beside the libraries that they preload.
-PROGRAMS = ["areg", "aregd", "areg-lab", "areg-reconfig", "areg-s3", "areg-s3-planted", "dying_client", "lazy_lab"]
+# What tests in Python or the shell run, or preload.
+PROGRAMS = ["areg", "aregd", "areg-lab", "areg-reconfig", "areg-s3", "areg-s3-planted", "dying_client", "lazy_lab",
+            "date_layer", "disk_layer", "flush_layer", "power_layer"]
 
 
 @dataclasses.dataclass(frozen=True)

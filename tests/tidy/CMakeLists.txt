@@ -7,6 +7,10 @@ set_tests_properties(tidy.selftest tidy.tree PROPERTIES COST 40)
 # With clang-tidy's analyzer at its full depth.
 areg_test(tidy.tree.long long NO_SANITIZER ALONE COMMAND ${tidy} --build ${PROJECT_BINARY_DIR})
 
+# The scripts for coverage and mutants, which have a build of their own.
+areg_test(tidy.mutants.long long NO_SANITIZER ALONE
+          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_mutants.py)
+
 # Python: flake8 for all files, and mypy for all of python/ and scripts/, and for some tests.
 file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/*.py)
 set(lint Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/python_lint.py)
