@@ -9,6 +9,22 @@ foreach(test fragment_file register store store_checkpoints store_damage store_f
     target_sources(test_server_store_${test} PRIVATE bench.c model.c)
 endforeach()
 target_sources(test_server_store_store_power PRIVATE tape.c)
+target_link_options(test_server_store_fragment_file PRIVATE -Wl,--wrap=syscall)
+target_link_options(test_server_store_store_checkpoints PRIVATE
+    -Wl,--wrap=clock_gettime,--wrap=pthread_cond_signal,--wrap=pthread_cond_timedwait,--wrap=pthread_create
+    -Wl,--wrap=pthread_mutex_unlock)
 target_link_options(test_server_store_store_log PRIVATE -Wl,--wrap=pthread_mutex_lock)
 target_link_options(test_server_store_store_systems PRIVATE -Wl,--wrap=fstat,--wrap=fstatfs,--wrap=fstatvfs)
 target_link_options(test_server_store_store_thread PRIVATE -Wl,--wrap=clock_gettime)
+# calls.c has a wrapper for each of these.
+set(calls
+    aligned_alloc calloc close faccessat fallocate fdatasync flock fstat fstatfs fstatvfs fsync ftruncate getrandom
+    ioctl lseek malloc open openat pread pthread_mutex_unlock pwrite pwritev read realloc rmdir symlinkat unlinkat write
+    mdb_cursor_close mdb_cursor_get mdb_cursor_open mdb_dbi_open mdb_del mdb_env_close mdb_env_create mdb_env_get_fd
+    mdb_env_info mdb_env_open mdb_env_set_mapsize mdb_env_stat mdb_env_sync mdb_get mdb_put mdb_reader_check mdb_stat
+    mdb_txn_abort mdb_txn_begin mdb_txn_commit mdb_txn_renew)
+list(TRANSFORM calls PREPEND -Wl,--wrap=)
+foreach(test store_calls store_files wal)
+    target_sources(test_server_store_${test} PRIVATE bench.c calls.c)
+    target_link_options(test_server_store_${test} PRIVATE ${calls})
+endforeach()

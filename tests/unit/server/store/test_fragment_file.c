@@ -1,4 +1,7 @@
-/* Which fragments bypass the page cache, that they read back like all others, and how free blocks return. */
+/*
+ * Which fragments bypass the page cache, that they read back like all others, and how free blocks return. Most cases
+ * run twice: at the start of the file, and beyond 4 GiB of a sparse one.
+ */
 #include "server/store/fragment_file.h"
 
 #include "bench.h"
@@ -15,6 +18,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -23,7 +27,7 @@
 
 #include <cmocka.h>
 
-enum { LARGE_BYTES = 2 * PIECE_BYTES_MAX };
+enum { LARGE_BYTES = 2 * PIECE_BYTES_MAX, FAR_BLOCK = 33 * BLOCK_GROUP_COUNT };
 
 /* Global, because pwritev() takes no context. */
 static struct {
@@ -42,6 +46,11 @@ static struct {
     struct extent extents[EXTENT_COUNT_MAX];
     uint32_t extent_count;
     unsigned direct_read_count;
+    long failing_call; /* of the system calls that have no function; it fails once */
+    int call_errno;
+    int context_count;    /* for batches of reads */
+    bool is_cold;         /* the page cache seems to have nothing */
+    uint64_t first_block; /* the earlier ones count as used, but are holes */
 } disk;
 static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
 static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t copy[LARGE_BYTES];
@@ -89,6 +98,47 @@ __attribute__((visibility("default"))) int fallocate(int descriptor, int mode, o
     return (int)syscall(SYS_fallocate, descriptor, mode, offset, bytes);
 }
 
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
+__attribute__((visibility("default"))) int mincore(void *at, size_t bytes, unsigned char *flags)
+{
+    *flags = 0;
+    return disk.is_cold ? 0 : (int)syscall(SYS_mincore, at, bytes, flags);
+}
+
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
+long __real_syscall(long number, ...);
+long __wrap_syscall(long number, long a, long b, long c, long d, long e);
+
+long __wrap_syscall(long number, long a, long b, long c, long d, long e)
+{
+    if (number == disk.failing_call) {
+        disk.failing_call = -1;
+        errno = disk.call_errno;
+        return -1;
+    }
+    const long result = __real_syscall(number, a, b, c, d, e);
+    disk.context_count += (number == SYS_io_setup && result == 0) - (number == SYS_io_destroy);
+    return result;
+}
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-naming) */
+
+static off_t first_offset(void)
+{
+    return (off_t)disk.first_block * BLOCK_BYTES;
+}
+
+static void file_open(void)
+{
+    const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
+    assert_int_equal(fragment_file_open(&disk.file, directory, (struct disk_traits){.unit_count = 1}), AREG_OK);
+    for (uint64_t block = 0; block < disk.first_block; block += BLOCK_GROUP_COUNT)
+        assert_int_equal(fragment_file_claim(&disk.file, (struct extent){block, BLOCK_GROUP_COUNT}), AREG_OK);
+    fragment_file_allow_direct(&disk.file, directory);
+    if (disk.file.direct_descriptor < 0) /* on a file system without O_DIRECT, the choice is still tested */
+        disk.file.direct_descriptor = dup(disk.file.descriptor);
+    close(directory);
+}
+
 /* New content, always to the same blocks. */
 static enum areg_error overwrite(size_t bytes)
 {
@@ -100,6 +150,7 @@ static enum areg_error overwrite(size_t bytes)
 
 static void assert_reads_back(size_t bytes)
 {
+    memset(copy, 0xff, bytes);
     assert_int_equal(fragment_file_read(&disk.file, disk.extents, disk.extent_count, copy, bytes), AREG_OK);
     assert_memory_equal(copy, fragment, bytes);
 }
@@ -163,6 +214,54 @@ static void a_direct_read_that_fails_falls_back_to_the_cache(void **state)
     assert_int_equal(disk.direct_read_count, 1);
 }
 
+/** Write a fragment that counts as old, and that the cache seems to lack. */
+static void write_cold_fragment(size_t bytes)
+{
+    assert_int_equal(overwrite(bytes), AREG_OK);
+    assert_reads_back(bytes);
+    disk.is_cold = true;
+}
+
+static void three_of_four_cold_reads_bypass_the_cache(void **state)
+{
+    (void)state;
+    for (size_t bytes = LARGE_BYTES - 1; bytes <= LARGE_BYTES; bytes++) {
+        write_cold_fragment(bytes);
+        disk.direct_read_count = 0;
+        for (unsigned i = 0; i < 16; i++)
+            assert_reads_back(bytes);
+        assert_in_range(disk.direct_read_count, 11, 13);
+    }
+}
+
+static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt(void **state)
+{
+    (void)state;
+    write_cold_fragment(LARGE_BYTES);
+    const struct extent too_small = {disk.first_block, disk.extents[0].count - 1};
+    assert_int_equal(fragment_file_read(&disk.file, &too_small, 1, copy, LARGE_BYTES), AREG_ECORRUPT);
+    assert_int_equal(disk.direct_read_count, 0);
+    assert_int_equal(ftruncate(disk.file.descriptor, first_offset() + LARGE_BYTES - 1), 0);
+    assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy, LARGE_BYTES), AREG_ECORRUPT);
+    assert_int_equal(disk.direct_read_count, 1);
+}
+
+static void small_fragments_and_unaligned_memory_always_use_the_cache(void **state)
+{
+    (void)state;
+    write_cold_fragment(PIECE_BYTES_MAX);
+    assert_reads_back(PIECE_BYTES_MAX);
+    assert_int_equal(disk.file.unread_bytes, 0);
+    atomic_store(&disk.file.unread_bytes, STREAM_BYTES_MIN);
+    const struct slice unaligned = slice_borrow(fragment + 1, LARGE_BYTES - 1);
+    disk.direct_errno = EIO;
+    assert_int_equal(fragment_file_write(&disk.file, unaligned, disk.extents, &disk.extent_count), AREG_OK);
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy + 1, unaligned.bytes), AREG_OK);
+    assert_memory_equal(copy + 1, unaligned.at, unaligned.bytes);
+    assert_int_equal(disk.direct_read_count, 0);
+}
+
 static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(void **state)
 {
     (void)state;
@@ -202,7 +301,7 @@ static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_bloc
     disk.write_bytes_max = 1001;
     assert_int_equal(overwrite(BYTES), AREG_OK);
     assert_reads_back(BYTES);
-    assert_int_equal(pread(disk.file.descriptor, copy, BLOCK_BYTES, BYTES), REST_BYTES);
+    assert_int_equal(pread(disk.file.descriptor, copy, BLOCK_BYTES, first_offset() + BYTES), REST_BYTES);
     assert_memory_equal(copy, zeroes, REST_BYTES);
     assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy, 3 * BLOCK_BYTES + 1), AREG_ECORRUPT);
 }
@@ -227,6 +326,69 @@ static void the_scrub_reads_the_disk_and_ends_no_stream(void **state)
                      AREG_ECORRUPT);
 }
 
+static void the_scrub_needs_every_byte_of_a_fragment_but_not_the_zeroes_behind_it(void **state)
+{
+    (void)state;
+    enum { BYTES = BLOCK_BYTES + 5 };
+    uint32_t checksum;
+    assert_int_equal(overwrite(BYTES), AREG_OK);
+    assert_int_equal(ftruncate(disk.file.descriptor, first_offset() + BYTES), 0);
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, 1, BYTES, &checksum), AREG_OK);
+    assert_int_equal(checksum, checksum_fragment(slice_borrow(fragment, BYTES)));
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, 1, BYTES + 1, &checksum), AREG_ECORRUPT);
+}
+
+static bool system_may_batch(void)
+{
+    static int may_batch = -1; /* The end of a context takes long. */
+    unsigned long context = 0;
+    if (may_batch < 0)
+        may_batch = syscall(SYS_io_setup, 1, &context) == 0 && syscall(SYS_io_destroy, context) == 0;
+    return may_batch;
+}
+
+static void a_batch_of_reads_survives_a_signal_and_reports_nothing_as_read_after_an_error(void **state)
+{
+    (void)state;
+    static const struct {
+        long call;
+        int code;
+        int context_count;
+    } cases[] = {{SYS_io_setup, EAGAIN, 0},
+                 {SYS_io_getevents, EINTR, 1},
+                 {SYS_io_submit, EAGAIN, 1},
+                 {SYS_io_getevents, EINVAL, 0},
+                 {-1, 0, 1}};
+    if (!system_may_batch())
+        skip();
+    assert_int_equal(overwrite(BLOCK_BYTES), AREG_OK);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct disk_part part = {.to = copy, .bytes = BLOCK_BYTES, .is_read = true};
+        disk.failing_call = cases[i].call;
+        disk.call_errno = cases[i].code;
+        disk_batch_read(&disk.file.batch, disk.file.direct_descriptor, &part, 1);
+        assert_int_equal(part.is_read, cases[i].code == 0 || cases[i].code == EINTR);
+        assert_int_equal(disk.context_count, cases[i].context_count);
+    }
+}
+
+static void probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size(void **state)
+{
+    (void)state;
+    static const uint32_t sizes[] = {BLOCK_BYTES, BLOCK_BYTES + 1, 2 * BLOCK_BYTES, 2 * BLOCK_BYTES + 1};
+    struct extent extents[4];
+    struct fragment_probe probes[4];
+    assert_int_equal(overwrite(3 * BLOCK_BYTES), AREG_OK);
+    for (unsigned i = 0; i < 4; i++) {
+        extents[i] = (struct extent){disk.first_block, 2};
+        probes[i] = (struct fragment_probe){.fragment_bytes = sizes[i],
+                                            .checksum = checksum_fragment(slice_borrow(fragment, sizes[i]))};
+    }
+    fragment_file_probe(&disk.file, extents, probes, 4);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(probes[i].is_intact, system_may_batch() && (i == 1 || i == 2));
+}
+
 static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **state)
 {
     (void)state;
@@ -244,7 +406,7 @@ static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **stat
     assert_int_equal(ftruncate(disk.file.descriptor, (off_t)(extents[CUT_OFF].block * BLOCK_BYTES)), 0);
     extents[UNPLACED] = (struct extent){0};
     fragment_file_probe(&disk.file, extents, probes, COUNT);
-    const bool may_batch = disk.file.batch.context != 0;
+    const bool may_batch = system_may_batch();
     for (unsigned i = 0; i < COUNT; i++)
         assert_int_equal(probes[i].is_intact, may_batch && i != ROTTEN && i != UNPLACED && i != CUT_OFF);
     if (!may_batch)
@@ -257,7 +419,7 @@ enum { STORED_COUNT = 32, LARGE_BLOCKS = LARGE_BYTES / BLOCK_BYTES, METADATA_BYT
 
 static struct extent extent_of(unsigned index)
 {
-    return (struct extent){.block = (uint64_t)index * LARGE_BLOCKS, .count = LARGE_BLOCKS};
+    return (struct extent){.block = disk.first_block + (uint64_t)index * LARGE_BLOCKS, .count = LARGE_BLOCKS};
 }
 
 static struct extent store_one(unsigned content)
@@ -312,7 +474,7 @@ static void assert_space(uint64_t fragment_count)
     const struct fragment_usage usage = fragment_file_usage(&disk.file);
     const uint64_t bytes = fragment_count * LARGE_BYTES + usage.headroom_bytes;
     assert_int_equal(fstat(disk.file.descriptor, &status), 0);
-    assert_int_equal(usage.file_bytes, fragment_count * LARGE_BYTES);
+    assert_int_equal(usage.file_bytes, (uint64_t)first_offset() + fragment_count * LARGE_BYTES);
     assert_in_range(usage.headroom_bytes, HEADROOM_BYTES * 3 / 4, HEADROOM_BYTES);
     assert_in_range((uint64_t)status.st_blocks * S_BLKSIZE, bytes, bytes + METADATA_BYTES_MAX);
 }
@@ -328,7 +490,7 @@ static void blocks_return_to_the_file_system_when_their_last_reader_has_ended(vo
     assert_stored(5);
     pass_a_minute(1);
     assert_space(2);
-    assert_int_equal(lseek(disk.file.descriptor, 0, SEEK_END), 10 * LARGE_BYTES + HEADROOM_BYTES);
+    assert_int_equal(lseek(disk.file.descriptor, 0, SEEK_END), first_offset() + 10 * LARGE_BYTES + HEADROOM_BYTES);
     assert_stored(0);
     assert_stored(9);
     assert_int_equal(store_one(1).block, extent_of(1).block);
@@ -344,10 +506,11 @@ static void a_write_during_the_punching_gets_other_blocks(void **state)
     assert_false(fragment_file_reclaim_begin(&disk.file, 0));
     assert_true(fragment_file_reclaim_begin(&disk.file, BLOCK_IDLE_NS));
     assert_int_equal(store_one(STORED_COUNT).block, extent_of(STORED_COUNT).block);
-    assert_int_equal(fragment_file_usage(&disk.file).used_bytes, LARGE_BYTES);
+    assert_int_equal(fragment_file_usage(&disk.file).used_bytes, first_offset() + LARGE_BYTES);
     fragment_file_reclaim(&disk.file);
     fragment_file_reclaim_end(&disk.file);
     assert_stored(STORED_COUNT);
+    assert_int_equal(fragment_file_usage(&disk.file).used_bytes, first_offset() + LARGE_BYTES);
 }
 
 static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void **state)
@@ -356,10 +519,11 @@ static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void *
     store_all();
     for (unsigned start = 0; start < 2; start++) {
         fragment_file_close(&disk.file);
-        const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
-        assert_int_equal(fragment_file_open(&disk.file, directory, (struct disk_traits){.unit_count = 1}), AREG_OK);
-        close(directory);
+        file_open();
         assert_int_equal(fragment_file_claim(&disk.file, extent_of(7)), AREG_OK);
+        assert_int_equal(fragment_file_usage(&disk.file).used_bytes, first_offset() + LARGE_BYTES);
+        if (start == 0)
+            assert_space(STORED_COUNT);
         disk.punch_count = 0;
         pass_a_minute(0);
         assert_int_equal(disk.punch_count > 0, start == 0);
@@ -371,7 +535,7 @@ static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void *
 static void a_file_system_without_holes_gets_the_end_of_the_file_back(void **state)
 {
     (void)state;
-    disk.punch_errno = EOPNOTSUPP;
+    disk.punch_errno = disk.first_block ? ENOSYS : EOPNOTSUPP;
     store_all();
     drop(0, 9);
     drop(10, STORED_COUNT);
@@ -398,33 +562,96 @@ static void replacements_work_when_another_program_takes_all_that_is_returned(vo
     (void)state;
     store_all();
     disk.is_full = true;
-    disk.headroom_begin = (off_t)STORED_COUNT * LARGE_BYTES;
+    disk.headroom_begin = first_offset() + (off_t)STORED_COUNT * LARGE_BYTES;
     drop(1, STORED_COUNT);
     pass_a_minute(1);
     for (unsigned i = 0, held = 0; i < 20; i++) {
         const struct extent extent = store_one(i);
         assert_true(extent.block <= extent_of(STORED_COUNT).block);
         drop(held, held + 1);
-        held = (unsigned)(extent.block / LARGE_BLOCKS);
+        held = (unsigned)((extent.block - disk.first_block) / LARGE_BLOCKS);
         pass_a_minute(1);
+    }
+}
+
+static void a_refused_write_leaves_the_figures_as_they_were(void **state)
+{
+    (void)state;
+    store_one(0);
+    const struct fragment_usage before = fragment_file_usage(&disk.file);
+    disk.is_full = true;
+    disk.headroom_begin = INT64_MAX;
+    assert_int_equal(overwrite(LARGE_BYTES), AREG_EFULL);
+    const struct fragment_usage after = fragment_file_usage(&disk.file);
+    assert_memory_equal(&after, &before, sizeof before);
+}
+
+/* ---------------------------------------------------------------- scattered fragments */
+
+static void a_fragment_in_many_extents_is_read_whole_in_every_way(void **state)
+{
+    (void)state;
+    enum { RUN_BLOCKS = LARGE_BLOCKS / 4, BYTES = LARGE_BYTES - 7 };
+    uint32_t checksum;
+    store_one(0);
+    store_one(1);
+    for (uint64_t i = 0; i < 4; i++) {
+        const struct extent run = {disk.first_block + 2 * i * RUN_BLOCKS, RUN_BLOCKS};
+        assert_int_equal(fragment_file_drop(&disk.file, &run, 1, 1), AREG_OK);
+    }
+    fragment_file_end(&disk.file, true);
+    fragment_file_begin(&disk.file, 1);
+    /* A large file would rather grow, so it gets a hole that the full disk refuses to fill. */
+    assert_int_equal(fragment_file_claim(&disk.file, extent_of(3)), AREG_OK);
+    disk.is_full = true;
+    disk.headroom_begin = INT64_MAX;
+    assert_int_equal(ftruncate(disk.file.descriptor, first_offset() + 2 * (off_t)LARGE_BYTES), 0);
+    write_cold_fragment(BYTES);
+    assert_int_equal(disk.extent_count, 4);
+    assert_reads_back(BYTES);
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, 4, BYTES, &checksum), AREG_OK);
+    assert_int_equal(checksum, checksum_fragment(slice_borrow(fragment, BYTES)));
+    for (uint64_t i = 0; i < 4; i++) {
+        const struct extent kept = {disk.first_block + (2 * i + 1) * RUN_BLOCKS, RUN_BLOCKS};
+        assert_int_equal(fragment_file_read(&disk.file, &kept, 1, copy, LARGE_BYTES / 4), AREG_OK);
+        assert_true(copy[1] == 1 + i / 2 && copy[LARGE_BYTES / 4 - 2] == 1 + i / 2);
+    }
+}
+
+static void blocks_are_free_only_after_their_commit_and_its_readers_also_beyond_2_to_the_32_commits(void **state)
+{
+    (void)state;
+    enum { COUNT = 200 };
+    const uint64_t commit = UINT64_C(5) << 32;
+    struct extent extents[COUNT];
+    for (unsigned i = 0; i < COUNT; i++) {
+        assert_int_equal(fragment_file_write(&disk.file, slice_borrow("x", 1), disk.extents, &disk.extent_count), 0);
+        extents[i] = disk.extents[0];
+    }
+    fragment_file_end(&disk.file, true);
+    for (unsigned i = 0; i < COUNT; i++) {
+        assert_int_equal(fragment_file_drop(&disk.file, &extents[i], 1, commit + i), AREG_OK);
+        assert_int_equal(fragment_file_usage(&disk.file).used_bytes, (COUNT - 1 - i / 2) * BLOCK_BYTES);
+        fragment_file_end(&disk.file, i % 2);
+        assert_int_equal(fragment_file_usage(&disk.file).used_bytes, (COUNT - (i + 1) / 2) * BLOCK_BYTES);
+    }
+    for (unsigned i = 0; i < COUNT; i++) {
+        fragment_file_begin(&disk.file, commit + i);
+        assert_int_equal(disk.file.blocks.spare, (i + 1) / 2);
     }
 }
 
 static int set_up(void **state)
 {
-    (void)state;
+    disk.first_block = *state ? FAR_BLOCK : 0;
     directory_make(disk.path);
-    const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
-    assert_int_equal(fragment_file_open(&disk.file, directory, (struct disk_traits){.unit_count = 1}), AREG_OK);
-    fragment_file_allow_direct(&disk.file, directory);
-    if (disk.file.direct_descriptor < 0) /* on a file system without O_DIRECT, the choice is still tested */
-        disk.file.direct_descriptor = dup(disk.file.descriptor);
+    file_open();
     disk.direct_count = disk.direct_read_count = 0;
     disk.direct_errno = 0;
     disk.punch_errno = 0;
-    disk.is_full = false;
+    disk.is_full = disk.is_cold = false;
     disk.write_bytes_max = 0;
-    return close(directory);
+    return 0;
 }
 
 static int tear_down(void **state)
@@ -432,30 +659,42 @@ static int tear_down(void **state)
     (void)state;
     fragment_file_close(&disk.file);
     directory_remove(disk.path);
-    return 0;
+    return disk.context_count;
 }
 
 #define WITH_FILE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define FAR_IN_FILE(test) ((struct CMUnitTest){#test " (beyond 4 GiB)", test, set_up, tear_down, &disk})
+#define NEAR_AND_FAR(test) WITH_FILE(test), FAR_IN_FILE(test)
 
 int main(void)
 {
     disk.random = test_random();
+    disk.failing_call = -1;
     const struct CMUnitTest tests[] = {
         WITH_FILE(a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read),
-        WITH_FILE(a_fragment_that_was_read_before_ends_no_stream),
-        WITH_FILE(an_old_fragment_enters_the_cache_only_if_it_is_read_often),
-        WITH_FILE(a_direct_read_that_fails_falls_back_to_the_cache),
-        WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
-        WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
-        WITH_FILE(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),
-        WITH_FILE(the_scrub_reads_the_disk_and_ends_no_stream),
-        WITH_FILE(probes_vouch_only_for_fragments_that_the_disk_has_intact),
-        WITH_FILE(blocks_return_to_the_file_system_when_their_last_reader_has_ended),
+        NEAR_AND_FAR(a_fragment_that_was_read_before_ends_no_stream),
+        NEAR_AND_FAR(an_old_fragment_enters_the_cache_only_if_it_is_read_often),
+        NEAR_AND_FAR(a_direct_read_that_fails_falls_back_to_the_cache),
+        NEAR_AND_FAR(three_of_four_cold_reads_bypass_the_cache),
+        NEAR_AND_FAR(a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt),
+        WITH_FILE(small_fragments_and_unaligned_memory_always_use_the_cache),
+        FAR_IN_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
+        NEAR_AND_FAR(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
+        NEAR_AND_FAR(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),
+        NEAR_AND_FAR(the_scrub_reads_the_disk_and_ends_no_stream),
+        NEAR_AND_FAR(the_scrub_needs_every_byte_of_a_fragment_but_not_the_zeroes_behind_it),
+        WITH_FILE(a_batch_of_reads_survives_a_signal_and_reports_nothing_as_read_after_an_error),
+        WITH_FILE(probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size),
+        NEAR_AND_FAR(probes_vouch_only_for_fragments_that_the_disk_has_intact),
+        NEAR_AND_FAR(blocks_return_to_the_file_system_when_their_last_reader_has_ended),
         WITH_FILE(a_write_during_the_punching_gets_other_blocks),
-        WITH_FILE(a_start_returns_the_free_blocks_that_it_finds_and_skips_holes),
-        WITH_FILE(a_file_system_without_holes_gets_the_end_of_the_file_back),
+        NEAR_AND_FAR(a_start_returns_the_free_blocks_that_it_finds_and_skips_holes),
+        NEAR_AND_FAR(a_file_system_without_holes_gets_the_end_of_the_file_back),
         WITH_FILE(blocks_that_could_not_be_punched_are_tried_again),
-        WITH_FILE(replacements_work_when_another_program_takes_all_that_is_returned),
+        NEAR_AND_FAR(replacements_work_when_another_program_takes_all_that_is_returned),
+        NEAR_AND_FAR(a_refused_write_leaves_the_figures_as_they_were),
+        NEAR_AND_FAR(a_fragment_in_many_extents_is_read_whole_in_every_way),
+        WITH_FILE(blocks_are_free_only_after_their_commit_and_its_readers_also_beyond_2_to_the_32_commits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,535 @@
+/* The small files of a data directory, the probe of its file system, and the disk space of the index, also of a huge
+ * one. */
+#include "bench.h"
+#include "calls.h"
+
+#include "server/store/store_lmdb.h"
+#include "server/store/store_lmdb_env.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define MIB (UINT64_C(1) << 20)
+#define GIB (UINT64_C(1) << 30)
+enum { ZFS_MAGIC = 0x2fc12fc1 };
+#define BCACHEFS_MAGIC 0xca451a4eL
+
+/* Global, like the calls. */
+static struct site {
+    char path[64];
+    int directory;
+    char why[STORE_WHY_BYTES];
+    struct store *store;
+    struct lmdb_store *lmdb;
+} site;
+
+/** -1: there is no such file. */
+static off_t size_of(const char *name)
+{
+    struct stat status;
+    return fstatat(site.directory, name, &status, 0) == 0 ? status.st_size : -1;
+}
+
+static void file_write(const char *name, const char *text)
+{
+    const int file = openat(site.directory, name, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    assert_int_equal(write(file, text, strlen(text)), strlen(text));
+    close(file);
+}
+
+static enum areg_error try_open(void)
+{
+    const enum areg_error error = store_lmdb_open(&site.store, &(struct store_options){.path = site.path}, site.why);
+    site.lmdb = (struct lmdb_store *)site.store;
+    return error;
+}
+
+static void site_close(void)
+{
+    if (site.store)
+        store_close(site.store);
+    site.store = NULL;
+}
+
+static void expect_why(const char *end)
+{
+    assert_memory_equal(site.why, site.path, strlen(site.path));
+    assert_string_equal(site.why + strlen(site.path), end);
+}
+
+/* ---------------------------------------------------------------- the directory */
+
+static struct disk_traits probe(void)
+{
+    struct directory directory;
+    assert_int_equal(directory_open(&directory, site.path, site.why), AREG_OK);
+    const struct disk_traits traits = directory_probe(&directory);
+    directory_close(&directory);
+    calls_calm();
+    return traits;
+}
+
+static void file_systems_that_copy_on_write_are_known_and_only_btrfs_can_be_told_to_stop(void **state)
+{
+    (void)state;
+    static const long magics[] = {EXT4_SUPER_MAGIC, BTRFS_SUPER_MAGIC, ZFS_MAGIC, BCACHEFS_MAGIC, NILFS_SUPER_MAGIC};
+    const int flags = FS_COMPR_FL | FS_NOATIME_FL;
+    const bool cannot_reserve = probe().cannot_reserve;
+    for (size_t i = 0; i < sizeof magics / sizeof *magics; i++) {
+        calls_system = (struct calls_system){.magic = magics[i], .directory_flags = flags};
+        assert_int_equal(directory_copies_on_write(site.directory), i >= 1);
+        assert_int_equal(probe().cannot_reserve, i >= 2 || cannot_reserve);
+        assert_int_equal(calls_system.directory_flags, i == 1 ? FS_NOCOW_FL | FS_NOATIME_FL : flags);
+    }
+    calls_system = (struct calls_system){.magic = BTRFS_SUPER_MAGIC, .directory_flags = flags};
+    calls_fail("ioctl *", 0, ENOTTY);
+    probe();
+    assert_int_equal(calls_system.directory_flags, flags);
+    probe();
+    calls_record("ioctl *");
+    probe();
+    assert_string_equal(calls_recorded(), "ioctl directory");
+}
+
+static void on_a_full_disk_the_probe_keeps_the_result_of_the_last_start(void **state)
+{
+    (void)state;
+    for (unsigned has_ballast = 0; has_ballast < 2; has_ballast++) {
+        calls_fail_all("fallocate *", ENOSPC);
+        assert_int_equal(probe().cannot_reserve, has_ballast);
+        calls_fail_all("fallocate *", EOPNOTSUPP);
+        assert_false(probe().cannot_reserve);
+        calls_fail_all("fallocate *", CALL_DOES_NOTHING);
+        assert_true(probe().cannot_reserve);
+        file_write(BALLAST_NAME, "");
+    }
+}
+
+static void the_probe_leaves_no_space_behind_and_bounds_the_unit(void **state)
+{
+    (void)state;
+    struct stat before;
+    struct stat after;
+    file_write("lock", "123\n");
+    assert_int_equal(fstatat(site.directory, "lock", &before, 0), 0);
+    const uint32_t unit_count = probe().unit_count;
+    assert_int_equal(fstatat(site.directory, "lock", &after, 0), 0);
+    assert_true(after.st_size == before.st_size && after.st_blocks <= before.st_blocks);
+    calls_fail("ftruncate lock", 1, EIO); /* as if the process were killed there */
+    probe();
+    assert_int_equal(probe().unit_count, unit_count);
+    calls_system.unit_bytes = 4 * GIB;
+    assert_int_equal(probe().unit_count, IDLE_RUN_BLOCKS_MAX);
+}
+
+static void the_lock_file_has_the_pid_alone_or_on_a_full_disk_none(void **state)
+{
+    (void)state;
+    char pid[32];
+    struct directory directory;
+    struct directory second;
+    assert_int_equal(directory_open(&directory, site.path, site.why), AREG_OK);
+    file_write("lock", "123456789012\n");
+    assert_int_equal(directory_sign(&directory, site.path, site.why), AREG_OK);
+    assert_int_equal(size_of("lock"), snprintf(pid, sizeof pid, "%ld\n", (long)getpid()));
+    calls_fail("pwrite *", 0, ENOSPC);
+    assert_int_equal(directory_sign(&directory, site.path, site.why), AREG_OK);
+    assert_int_equal(size_of("lock"), 0);
+    calls_fail_all("pwrite *|ftruncate *", ENOSPC);
+    assert_int_equal(directory_sign(&directory, site.path, site.why), AREG_EFULL);
+    expect_why(": cannot write the lock file: No space left on device");
+    assert_int_equal(directory_open(&second, site.path, site.why), AREG_EBUSY);
+    expect_why(": in use by another process (pid 0)");
+    directory_close(&second);
+    directory_close(&directory);
+}
+
+static void an_index_that_cannot_be_opened_is_damaged_only_if_the_disk_says_so(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(), AREG_OK);
+    site_close();
+    calls_fail("open data.mdb", 0, EIO);
+    assert_int_equal(try_open(), AREG_ECORRUPT);
+    expect_why(": the database data.mdb is damaged: the file cannot be read");
+    calls_fail("open data.mdb", 0, EACCES);
+    assert_int_equal(try_open(), AREG_EIO);
+    expect_why(": cannot open the database: Permission denied");
+    calls_fail("pread data.mdb", 0, EIO);
+    assert_int_equal(try_open(), AREG_ECORRUPT);
+    expect_why(": the database data.mdb is damaged: page 0 cannot be read: Input/output error");
+    calls_fail("fstat data.mdb", 0, EIO);
+    assert_int_equal(try_open(), AREG_ECORRUPT);
+    expect_why(": the database data.mdb is damaged: the file cannot be read: Input/output error");
+}
+
+static void an_unfinished_index_is_made_anew_only_if_the_store_has_never_run(void **state)
+{
+    (void)state;
+    file_write("data.mdb", "");
+    calls_fail("ftruncate data.mdb", 0, EIO);
+    assert_int_equal(try_open(), AREG_EIO);
+    calls_fail("pread data.mdb", 0, EIO);
+    assert_int_equal(try_open(), AREG_ECORRUPT);
+    calls_fail("mdb_txn_commit", 1, EIO); /* The first one makes the tables. */
+    assert_int_equal(try_open(), AREG_EIO);
+    file_write("lock", "1");
+    assert_int_equal(try_open(), AREG_ECORRUPT);
+    expect_why(": the database data.mdb is damaged: the state of the store is missing");
+    file_write("lock", "");
+    assert_int_equal(try_open(), AREG_OK);
+}
+
+/* ---------------------------------------------------------------- the marker */
+
+static void expect_marked(const struct guard *guard, const char *problem)
+{
+    char end[STORE_WHY_BYTES];
+    snprintf(end, sizeof end,
+             ": the database data.mdb is damaged: %s (found earlier, and noted in the file \"damaged\")", problem);
+    assert_int_equal(guard_check_marker(guard, site.why), AREG_ECORRUPT);
+    calls_calm();
+    expect_why(end);
+}
+
+static void the_marker_is_durable_and_keeps_the_first_cause_as_far_as_it_is_printable(void **state)
+{
+    (void)state;
+    struct guard guard;
+    guard_init(&guard, site.directory, site.path);
+    calls_fail("open damaged", 0, CALL_GETS_DESCRIPTOR_0);
+    calls_record("write *|fsync *");
+    guard_report(&guard, "the first ~cause");
+    guard_report(&guard, "the second cause");
+    assert_string_equal(calls_recorded(), "write damaged, write damaged, fsync damaged, fsync directory");
+    calls_fail("open damaged", 0, CALL_GETS_DESCRIPTOR_0);
+    expect_marked(&guard, "the first ~cause");
+    calls_fail("open damaged", 0, EACCES);
+    expect_marked(&guard, "the cause was not recorded");
+    calls_fail("read damaged", 0, EIO);
+    expect_marked(&guard, "the cause was not recorded");
+    file_write("damaged", "cut\177here");
+    expect_marked(&guard, "cut");
+    assert_true(guard_remove_marker(site.directory) && guard_remove_marker(site.directory));
+    assert_int_equal(guard_check_marker(&guard, site.why), AREG_OK);
+    calls_fail("write damaged", 0, ENOSPC);
+    guard_report(&guard, "a cause");
+    expect_marked(&guard, "the cause was not recorded");
+}
+
+static void a_long_cause_is_cut_to_fit_the_sentence(void **state)
+{
+    (void)state;
+    struct guard guard;
+    char cause[2 * STORE_WHY_BYTES] = {0};
+    guard_init(&guard, site.directory, site.path);
+    guard_report(&guard, memset(cause, 'x', sizeof cause - 1));
+    assert_int_equal(guard_check_marker(&guard, site.why), AREG_ECORRUPT);
+    assert_int_equal(strlen(site.why), STORE_WHY_BYTES - 1);
+}
+
+/* ---------------------------------------------------------------- the ballast */
+
+static off_t ballast_with(uint64_t free_bytes)
+{
+    calls_system.free_bytes = free_bytes;
+    ballast_adjust(site.directory);
+    calls_calm();
+    return size_of(BALLAST_NAME);
+}
+
+static void the_ballast_is_filled_from_16_mib_of_free_space_on_and_emptied_below_2_mib(void **state)
+{
+    (void)state;
+    assert_int_equal(ballast_with(1), -1);
+    assert_int_equal(ballast_with(16 * MIB - 1), -1);
+    calls_fail("fstatvfs *", 0, EIO);
+    assert_int_equal(ballast_with(16 * MIB), -1);
+    calls_fail("open *", 0, EIO);
+    assert_int_equal(ballast_with(16 * MIB), -1);
+    static const char *const calls[] = {"fstat *", "getrandom", "write *"};
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        calls_fail(calls[i], 0, EIO);
+        assert_int_equal(ballast_with(16 * MIB), 0);
+    }
+    calls_fail("open *", 0, CALL_GETS_DESCRIPTOR_0);
+    assert_int_equal(ballast_with(16 * MIB), BALLAST_BYTES);
+    assert_int_equal(ballast_with(2 * MIB), BALLAST_BYTES);
+    calls_fail_all("fstatvfs *", EIO);
+    assert_int_equal(ballast_with(1), BALLAST_BYTES);
+    calls_system.free_bytes = 4 * GIB;
+    ballast_release(site.directory);
+    assert_int_equal(size_of(BALLAST_NAME), BALLAST_BYTES);
+    calls_fail("open *", 0, CALL_GETS_DESCRIPTOR_0);
+    assert_int_equal(ballast_with(2 * MIB - 1), 0);
+    calls_record("ftruncate *"); /* On a full disk, each write transaction comes here. */
+    ballast_release(site.directory);
+    assert_string_equal(calls_recorded(), "");
+}
+
+/* ---------------------------------------------------------------- LMDB's environment */
+
+static void the_map_is_halved_while_the_system_refuses_it_down_to_1_gib(void **state)
+{
+    (void)state;
+    static const int codes[] = {ENOMEM, EINVAL, EOVERFLOW};
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        calls_fail("mdb_env_open", 0, codes[i]);
+        assert_int_equal(try_open(), AREG_OK);
+        assert_in_range(site.lmdb->map_bytes, GIB, 4096 * GIB);
+        site_close();
+        calls_calm();
+    }
+    calls_fail_all("mdb_env_open", ENOMEM);
+    calls_record("mdb_env_open");
+    assert_int_equal(try_open(), AREG_ENOMEM);
+    assert_int_equal(strlen(calls_recorded()), 14 * strlen("mdb_env_open, ") - 2);
+}
+
+static void the_codes_of_lmdb_keep_their_meaning(void **state)
+{
+    (void)state;
+    static const int damages[] = {MDB_CORRUPTED,   MDB_PAGE_NOTFOUND, MDB_INVALID,
+                                  MDB_CURSOR_FULL, MDB_PAGE_FULL,     MDB_INCOMPATIBLE};
+    for (size_t i = 0; i < sizeof damages / sizeof *damages; i++)
+        assert_int_equal(env_error_of(damages[i]), AREG_ECORRUPT);
+    assert_int_equal(env_error_of(MDB_TXN_FULL), AREG_EFULL);
+    assert_int_equal(env_error_of(MDB_VERSION_MISMATCH), AREG_EVERSION);
+    assert_int_equal(env_error_of(MDB_READERS_FULL), AREG_EBUSY);
+    assert_int_equal(env_error_of(MDB_PANIC), AREG_EIO);
+}
+
+static void the_stand_in_for_the_lock_file_is_removed_and_is_dispensable(void **state)
+{
+    (void)state;
+    static const char *const calls[] = {"", "open lock.mdb", "fallocate lock.mdb", "symlinkat *"};
+    if (access("/dev/shm", W_OK) != 0)
+        skip();
+    calls_system.magic = BTRFS_SUPER_MAGIC;
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        calls_fail(calls[i], 0, ENOSPC);
+        calls_record("unlinkat *.mdb|rmdir");
+        assert_int_equal(try_open(), AREG_OK);
+        assert_string_equal(calls_recorded(), "unlinkat lock.mdb, unlinkat data.mdb, rmdir");
+        site_close();
+        calls_calm();
+        assert_int_equal(unlinkat(site.directory, "lock.mdb", 0) == 0, i > 0);
+    }
+    calls_fail("open lock.mdb", 0, CALL_GETS_DESCRIPTOR_0);
+    assert_int_equal(try_open(), AREG_OK);
+    assert_int_equal(size_of("lock.mdb"), -1);
+}
+
+static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib(void **state)
+{
+    (void)state;
+    enum { BYTES = (64 << 10) + 1 };
+    assert_int_equal(try_open(), AREG_OK);
+    MDB_env *const env = site.lmdb->env;
+    assert_true(env_allocate(env, 5 * GIB, BYTES) && size_of("data.mdb") == 5 * GIB + BYTES);
+    assert_true(env_truncate(env, 6 * GIB) && size_of("data.mdb") == 5 * GIB + BYTES);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(env_truncate(env, 4 * GIB) && size_of("data.mdb") == 4 * GIB);
+        calls_fail_all("fallocate *", i ? ENOSYS : EOPNOTSUPP);
+        calls_fail("pwrite *", 0, i ? EINTR : CALL_IS_CUT_SHORT);
+        calls_record("pwrite *|fsync *");
+        assert_true(env_allocate(env, 4 * GIB, BYTES) && size_of("data.mdb") == 4 * GIB + BYTES);
+        assert_string_equal(calls_recorded(), i ? "pwrite data.mdb, pwrite data.mdb, pwrite data.mdb, fsync data.mdb"
+                                                : "pwrite data.mdb, pwrite data.mdb, fsync data.mdb");
+        assert_true(!env_disk_is_full(env, 1) && size_of("data.mdb") == 4 * GIB + BYTES + 1);
+        calls_fail(i ? "pwrite *" : "fsync *", 0, ENOSPC);
+        assert_true(env_disk_is_full(env, 1));
+        calls_calm();
+    }
+    static const char *const calls[] = {"mdb_env_get_fd", "fstat *", "ftruncate *"};
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        calls_fail_all(calls[i], EIO);
+        assert_false(env_truncate(env, 4 * GIB));
+        assert_int_equal(env_allocate(env, 4 * GIB, 1), i > 0);
+        calls_fail_all("fallocate *", ENOSPC);
+        assert_int_equal(env_disk_is_full(env, 1), i == 2);
+        calls_calm();
+    }
+}
+
+/* ---------------------------------------------------------------- space */
+
+static struct usage usage_now(enum store_mode mode)
+{
+    struct usage usage;
+    struct store_txn *txn;
+    assert_int_equal(store_begin(site.store, mode, &txn), AREG_OK);
+    assert_int_equal(lmdb_usage(txn, &usage), AREG_OK);
+    store_abort(txn);
+    return usage;
+}
+
+static void the_figures_of_a_huge_store_add_up(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(), AREG_OK);
+    struct lmdb_store *const store = site.lmdb;
+    store->pages_bytes = 10 * GIB;
+    store->pages_end_bytes = 20 * GIB;
+    store->allocated_bytes = 25 * GIB;
+    store->pending_bytes = 5 * (int64_t)GIB;
+    store->map_bytes = 1000 * GIB;
+    store->fragments.used_count = 40 * GIB / BLOCK_BYTES;
+    store->fragments.file_count = 80 * GIB / BLOCK_BYTES;
+    store->fragments.allocated_bytes = 86 * GIB;
+    store->roomy_until_ns = 0;
+    calls_system.free_bytes = 100 * GIB;
+    struct usage expected = {.used_bytes = 55 * GIB,
+                             .index_bytes = 15 * GIB,
+                             .file_bytes = 100 * GIB,
+                             .reusable_bytes = 35 * GIB,
+                             .free_page_bytes = 5 * GIB,
+                             .disk_free_bytes = 100 * GIB,
+                             .growth_bytes = 980 * GIB - HEADROOM_BYTES,
+                             .spare_page_bytes = 10 * GIB,
+                             .free_block_bytes = 40 * GIB,
+                             .scattered_bytes = 10 * GIB,
+                             .block_headroom_bytes = 6 * GIB};
+    struct usage usage = usage_now(STORE_READ);
+    assert_memory_equal(&usage, &expected, sizeof usage);
+
+    store->pending_bytes = 21 * (int64_t)GIB; /* The log's records will need more than the index has allocated. */
+    usage = usage_now(STORE_READ);
+    assert_true(usage.file_bytes == 111 * GIB && usage.disk_free_bytes == 94 * GIB && usage.spare_page_bytes == 0);
+    store->pending_bytes = -11 * (int64_t)GIB; /* It is only an estimate. */
+    assert_int_equal(usage_now(STORE_READ).index_bytes, 0);
+}
+
+static void a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full(void **state)
+{
+    (void)state;
+    struct store_txn *txn;
+    struct usage usage;
+    assert_int_equal(try_open(), AREG_OK);
+    store_set_quota(site.store, 0, 4 * GIB);
+    for (uint64_t free_bytes = 5 * GIB - 1; free_bytes <= 5 * GIB; free_bytes++) {
+        calls_system.free_bytes = free_bytes;
+        assert_int_equal(usage_now(STORE_WRITE).disk_free_bytes, free_bytes);
+        assert_int_equal(site.lmdb->roomy_until_ns, 0); /* after an abort */
+        const struct usage asked = usage_now(STORE_READ);
+        assert_true(site.lmdb->roomy_until_ns > 0);
+        site.lmdb->roomy_until_ns = UINT64_MAX;
+        calls_system.free_bytes = MIB;
+        usage = usage_now(STORE_READ);
+        assert_int_equal(usage.disk_free_bytes, free_bytes == 5 * GIB ? free_bytes : MIB);
+        assert_int_equal(usage.growth_bytes, asked.growth_bytes);
+    }
+    site.lmdb->roomy_until_ns = 1;
+    assert_int_equal(store_begin(site.store, STORE_READ, &txn), AREG_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(lmdb_usage(txn, &usage), AREG_OK);
+        assert_int_equal(usage.disk_free_bytes, MIB);
+        calls_system.has_no_size = true;
+    }
+    store_abort(txn);
+    assert_true(usage_now(STORE_READ).disk_free_bytes > MIB * GIB);
+}
+
+static void the_estimate_of_a_record_follows_the_layout_of_a_page(void **state)
+{
+    (void)state;
+    static const struct lmdb_store store = {.page_bytes = 4096};
+    static const int64_t cases[][2] = {{0, 20}, {2026, 2914}, {2027, 31 + 4096}, {4080, 31 + 4096}, {4081, 31 + 8192}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct slice record = {.bytes = (size_t)cases[i][0]};
+        assert_int_equal(lmdb_record_bytes(&store, slice_borrow("four", 4), record), cases[i][1]);
+    }
+}
+
+/** What is allocated behind 5 GiB of full pages, if the memtable may add so much. */
+static uint64_t excess_for(uint64_t growth_bytes)
+{
+    site.lmdb->layers[LAYER_ACTIVE]->grown_count = growth_bytes / site.lmdb->page_bytes;
+    lmdb_keep_headroom(site.lmdb);
+    calls_calm();
+    assert_int_equal(size_of("data.mdb"), site.lmdb->allocated_bytes);
+    return site.lmdb->allocated_bytes - 5 * GIB;
+}
+
+static void the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(), AREG_OK);
+    site.lmdb->traits.cannot_reserve = false;
+    site.lmdb->pages_bytes = site.lmdb->pages_end_bytes = 5 * GIB;
+    assert_int_equal(excess_for(0), 4 * MIB);
+    assert_int_equal(excess_for(2 * MIB), 4 * MIB);
+    assert_true(env_allocate(site.lmdb->env, 6 * GIB, 1)); /* by an earlier process */
+    calls_fail("fallocate *", 0, ENOSPC);
+    assert_int_equal(excess_for(5 * MIB), 4 * MIB);
+    calls_fail("fallocate *", 0, ENOSPC);
+    assert_int_equal(excess_for(4 * GIB), 4 * MIB);
+    assert_int_equal(excess_for(5 * MIB), 9 * MIB);
+    assert_int_equal(excess_for(MIB), 9 * MIB);
+    calls_fail("ftruncate *", 0, EIO);
+    assert_int_equal(excess_for(0), 9 * MIB);
+    assert_int_equal(excess_for(0), 4 * MIB);
+    site.lmdb->traits.cannot_reserve = true;
+    assert_int_equal(excess_for(5 * MIB), 4 * MIB);
+}
+
+/* ---------------------------------------------------------------- main */
+
+static int set_up(void **state)
+{
+    (void)state;
+    site = (struct site){0};
+    calls_reset();
+    directory_make(site.path);
+    site.directory = open(site.path, O_RDONLY | O_DIRECTORY);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    calls_calm();
+    calls_fail_all("fallocate *", ENOSPC); /* for the figures that cases have made up */
+    site_close();
+    calls_calm();
+    close(site.directory);
+    directory_remove(site.path);
+    return calls_open_count();
+}
+
+#define CASE(claim) cmocka_unit_test_setup_teardown(claim, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(file_systems_that_copy_on_write_are_known_and_only_btrfs_can_be_told_to_stop),
+        CASE(on_a_full_disk_the_probe_keeps_the_result_of_the_last_start),
+        CASE(the_probe_leaves_no_space_behind_and_bounds_the_unit),
+        CASE(the_lock_file_has_the_pid_alone_or_on_a_full_disk_none),
+        CASE(an_index_that_cannot_be_opened_is_damaged_only_if_the_disk_says_so),
+        CASE(an_unfinished_index_is_made_anew_only_if_the_store_has_never_run),
+        CASE(the_marker_is_durable_and_keeps_the_first_cause_as_far_as_it_is_printable),
+        CASE(a_long_cause_is_cut_to_fit_the_sentence),
+        CASE(the_ballast_is_filled_from_16_mib_of_free_space_on_and_emptied_below_2_mib),
+        CASE(the_map_is_halved_while_the_system_refuses_it_down_to_1_gib),
+        CASE(the_codes_of_lmdb_keep_their_meaning),
+        CASE(the_stand_in_for_the_lock_file_is_removed_and_is_dispensable),
+        CASE(space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib),
+        CASE(the_figures_of_a_huge_store_add_up),
+        CASE(a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full),
+        CASE(the_estimate_of_a_record_follows_the_layout_of_a_page),
+        CASE(the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
