@@ -15,6 +15,7 @@
 #include "core/cluster/access.h"
 #include "core/cluster/config.h"
 #include "core/cluster/quorum.h"
+#include "core/level.h"
 #include "core/limits.h"
 #include "core/register/lineage.h"
 #include "core/register/tag.h"
@@ -49,19 +50,16 @@ enum message_kind {
     /* Only on sealed connections. */
     MESSAGE_SETTLE = 19, /* do the helping steps that the sender's role forbids */
     MESSAGE_ALLOW = 20,  /* read the allow-list, and merge the payload into it, if there is one */
-    /*
-     * Hosts before 0.2.0 drop the rest of a packet with a kind that they do not know; later ones answer UNSUPPORTED. So
-     * send these only to hosts whose status shows that they know them, or as the last request of a packet.
-     */
+    /* Upkeep and recovery. */
     MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
     MESSAGE_READ_HISTORY = 22,  /* earlier configurations of the shard, in the reply's payload */
     MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
     MESSAGE_RESCUE = 24,    /* a roll call, like READ_CONFIG; the host stops waiting for the members that are gone */
     MESSAGE_LIST_LOST = 25, /* the lost registers that this worker cannot move into `config`; replied like LIST_KEYS */
-    /* Only to hosts whose HELLO shows `knows_maps`. Both ignore `shard` and `config`. */
+    /* Both ignore `shard` and `config`. */
     MESSAGE_READ_MAP = 26,  /* the host's copy of the map, in the reply's payload, if it is later than `map_serial` */
     MESSAGE_WRITE_MAP = 27, /* store the map in the payload; OK: the host's copy is this map or a later one */
-    /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
+    /* It ignores `config`. */
     MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/register/watch_page.h) */
     /* As the two for the map, with the cluster's settings (core/cluster/cluster_settings.h). */
     MESSAGE_READ_SETTINGS = 29,
@@ -147,7 +145,7 @@ struct claim {
     struct tag ballot;
     struct tag newest_max; /* promise only if no listed tag is larger: a stale writer must not hinder the others */
     uint32_t needed_bytes; /* room that the put will need; 0: do not check */
-    bool is_open;          /* the host may choose a larger z. Hosts before 0.3.0 skip it */
+    bool is_open;          /* the host may choose a larger z */
 };
 
 /* A hold ends this long after its last request, or after the first claim that it has denied, at the latest. */
@@ -155,7 +153,7 @@ enum { HOLD_MS_MAX = 2000 };
 /* A pause ends this long after its first request at the latest. */
 enum { PAUSE_MS_MAX = 500 };
 
-/** See docs/internals/protocol.md, "Holds". Hosts before 0.3.0 skip it. */
+/** See docs/internals/protocol.md, "Holds". */
 struct key_hold {
     uint64_t id;          /* of the sender's call; 0: it uses no holds */
     uint32_t age_ms;      /* GET_DATA: of that call */
@@ -173,7 +171,6 @@ struct list_keys {
     struct slice prefix;
     struct slice after; /* list keys that sort after this one; empty: from the start */
     uint32_t key_count_max;
-    /* Hosts before release 0.2.0 ignore the rest. */
     bool wants_sizes;  /* of the values */
     uint32_t parts;    /* one bit for each part whose keys are wanted; 0: all. The page may have other keys, too */
     bool wants_values; /* with `parts`: the fragments of values up to LISTED_VALUE_BYTES_MAX */
@@ -196,7 +193,7 @@ struct accept {
     struct ballot ballot;
 };
 
-/** See docs/internals/protocol.md, "A finalization names the run". Hosts before 0.3.0 skip it. */
+/** See docs/internals/protocol.md, "A finalization names the run". */
 struct finalize {
     bool names_run; /* false in notes, for a shard's first configuration, and from releases before 0.3.0 */
     uint64_t run;   /* of the receiver, as it was before the sender asked the workers; 0: not known */
@@ -310,7 +307,7 @@ struct watch_request {
     bool is_prompt;      /* do not hold it */
     /*
      * For a consistent export: hints show each entry's version, so also locks. And the reply covers every commit that
-     * a reader may have seen before the request came. Hosts before 0.3.0 skip it.
+     * a reader may have seen before the request came.
      */
     bool shows_versions;
 };
@@ -327,7 +324,7 @@ struct request {
     bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
     uint32_t due_ms;       /* CLAIM, PUT_DATA: the time until its deadline, at least 1; 0: it has none, or is past it */
     struct key_hold hold;  /* GET_DATA, CLAIM; WATCH with `shows_versions` */
-    /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. Hosts before 0.2.0 skip both. */
+    /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. */
     bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
     uint64_t map_serial; /* of the sender's map; 0: it has none */
     union {
@@ -335,7 +332,7 @@ struct request {
             bool wants_cluster;
             struct slice
                 numbers; /* from a host: the commit numbers that it knows (server/replica/numbers.h); else empty */
-            /* From a host, with `knows_maps`: its bounds (server/replica/ceilings.c). Hosts before 0.3.0 skip them. */
+            /* From a host, with `knows_maps`: its bounds (server/replica/ceilings.c). */
             struct slice bounds;
         } hello;
         struct get_tag get_tag;
@@ -399,14 +396,17 @@ struct hello_reply {
     uint64_t incarnation;
     uint32_t version_min;
     uint32_t version_max;
-    struct slice numbers;   /* the same as in the request, if that has some; empty from older releases */
+    struct slice numbers;   /* the same as in the request, if that has some */
     bool is_outvoted;       /* most of the host's peers have another cluster map; 0.2.0 sends it only with FENCE_NONE */
-    bool knows_maps;        /* false from releases before 0.2.0; then the next two do not travel */
     uint64_t map_serial;    /* the largest serial number that the host has stored */
     uint64_t copy_serial;   /* of its copy of the map; 0: it has none */
-    bool knows_watch;       /* travels only with `knows_maps` */
-    uint8_t moving_percent; /* likewise; see copies_moving_percent(). 0 from releases before 0.4.0 */
-    uint64_t settings_serial; /* likewise; of its copy of the cluster's settings, or 0 */
+    uint8_t moving_percent; /* see copies_moving_percent() */
+    uint64_t settings_serial; /* of its copy of the cluster's settings, or 0 */
+    uint32_t level;           /* see core/level.h */
+    /* Only earlier clients read these two. Without the first, the fields from `map_serial` on do not travel. */
+    bool knows_maps;
+    bool knows_watch;
+    bool is_too_old; /* never on the wire: a driver has made this REPLY_VERSION for such a host (core/level.h) */
     /* The payload is the cluster map (core/cluster/cluster.h), if it was wanted. */
 };
 
@@ -442,7 +442,7 @@ struct consensus_reply {
     struct ballot promised;
     struct ballot accepted;  /* PREPARE: of the member's last vote; zero: it has not voted */
     struct slice descriptor; /* PREPARE: the configuration accepted under that ballot; empty: the empty vote */
-    bool can_vote_empty;     /* PREPARE: false from releases before 0.2.0 */
+    bool can_vote_empty;     /* PREPARE: set in each promise. Only earlier proposers read it */
 };
 
 struct adopt_reply {
@@ -476,7 +476,7 @@ struct watch_reply {
     bool is_restarted;   /* the request's cursor was empty, unknown or overrun: the host lists everything again */
     bool has_more;       /* the host has not reported everything yet */
     bool is_crowded;     /* the host holds too many requests: ask again in a second */
-    bool shows_versions; /* as the request asks; false from releases before 0.3.0 */
+    bool shows_versions; /* as the request asks. Only clients of 0.3.0 read it */
 };
 
 struct reply {
@@ -502,7 +502,7 @@ struct reply {
         struct voters handoffs; /* PUT_DATA: all that the member has of this tag, or HANDOFFS_ALL */
         bool is_restored;       /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
         uint64_t map_serial;    /* REPLY_OLD_MAP */
-        uint64_t run; /* of the host. JOIN: 0 before 0.3.0. FINALIZE: 0 if it is recorded; else it must name this */
+        uint64_t run;           /* of the host. JOIN; FINALIZE: 0 if it is recorded; else it must name this */
         enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };
     struct slice payload; /* STATUS: a JSON object */
@@ -640,6 +640,18 @@ static inline bool message_may_travel(uint64_t number)
 static inline struct reply reply_for(const struct request *request, enum reply_status status)
 {
     return (struct reply){.kind = request->kind, .op = request->op, .phase = request->phase, .status = status};
+}
+
+/** What every HELLO of this release has. */
+static inline struct hello_reply hello_of(struct host_id host, uint64_t incarnation)
+{
+    return (struct hello_reply){.host = host,
+                                .incarnation = incarnation,
+                                .version_min = PROTOCOL_VERSION,
+                                .version_max = PROTOCOL_VERSION,
+                                .level = LEVEL_OWN,
+                                .knows_maps = true,
+                                .knows_watch = true};
 }
 
 static inline bool request_has_key(const struct request *request)

@@ -61,7 +61,7 @@ enum areg_error {
     AREG_EUNAVAIL = 6,   /* no quorum answered before the deadline */
     AREG_EFULL = 7,      /* too many hosts have no free space for the value, or the queue is full */
     AREG_EACCES = 8,     /* this client or operation was refused, or a key is missing or unusable */
-    AREG_EVERSION = 9,   /* a host speaks another version of the protocol */
+    AREG_EVERSION = 9,   /* a host speaks another version of the protocol, or runs a release before 0.3.0 */
     AREG_ECORRUPT = 10,  /* the newest value is lost: too few intact fragments, or forged ciphertext */
     AREG_ECANCELED = 11, /* canceled before any effect */
     AREG_ENOMEM = 12,    /* out of memory */
@@ -478,7 +478,7 @@ typedef bool areg_event_fn(const struct areg_event *event, void *arg);
  * Order    Each PUT and DELETE is the result of an atomic read. The events of one key follow the order of its writes.
  *          They may skip writes, but never the last one. Different keys have no common order.
  * Returns  AREG_OK if `each` has returned false; AREG_ECANCELED after areg_interrupt(); AREG_EVERSION if too many hosts
- *          are of a release without watches; AREG_EUNAVAIL if no host answers at the start; AREG_EINVAL (also if the
+ *          run a release before 0.3.0; AREG_EUNAVAIL if no host answers at the start; AREG_EINVAL (also if the
  *          pool is deleted), AREG_EACCES, AREG_ENOMEM.
  * Cost     One get for each event. An idle watch sends one request to each host in 5 s.
  */

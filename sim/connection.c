@@ -1,8 +1,8 @@
 /*
  * The links at both ends of each connection. Processes and hosts send and receive as libareg and aregd do.
  *
- * Processes that act as an older release have no links, and send the engines' messages directly in packets of version
- * 1. So do all processes when a scenario or a test controls each message.
+ * Clients that act as the first release have no links, and send the engines' messages directly in packets of version
+ * 1. So do all processes and hosts when a scenario or a test controls each message.
  */
 #include "sim/inside.h"
 
@@ -59,6 +59,7 @@ void connection_up(struct sim *sim, uint32_t client_index, uint32_t host_index)
     }
     link->connection++;
     link_connect(link->asks, process_now(sim, client_index));
+    link_trust_release(link->asks);
 }
 
 void connection_drop(struct sim *sim, uint32_t client_index)
@@ -141,7 +142,7 @@ static struct transit to_client(const struct sim_caller *caller)
 
 static bool has_link(const struct sim *sim, const struct sim_caller *caller)
 {
-    return sim->hosts[caller->host_index].has_links && caller->connection != CONNECTION_DIRECT;
+    return !sim->options.has_no_links && caller->connection != CONNECTION_DIRECT;
 }
 
 static struct peer_link *find_end(struct sim *sim, const struct sim_caller *caller)

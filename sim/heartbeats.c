@@ -167,9 +167,9 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
         CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
     else if (request->kind == MESSAGE_HELLO)
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
-    if (request->kind == MESSAGE_HELLO && host->replica && heartbeat)
+    if (request->kind == MESSAGE_HELLO && host->replica)
         replica_adopt_bounds(host->replica, ROLE_HOST, request->hello.bounds);
-    if (request->kind == MESSAGE_HELLO && heartbeat)
+    if (request->kind == MESSAGE_HELLO)
         fence_answer(heartbeat->fence, host_now(sim, host_index), ROLE_HOST, request, &reply);
     else if (request->kind == MESSAGE_WRITE_MAP || (request->kind != MESSAGE_HELLO && !host->replica))
         reply.status = REPLY_BUSY;
@@ -369,18 +369,12 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
     schedule(sim, host_index);
 }
 
-/* A scenario has no links, and no older releases. */
-static bool is_of_this_release(const struct sim *sim, uint32_t host_index)
-{
-    return sim->hosts[host_index].has_links || sim->options.has_no_links;
-}
-
 /* In a run without heartbeats, a host that starts and those that are up get each other's bounds at once. */
 static void exchange_bounds(struct sim *sim, uint32_t host_index)
 {
     struct replica *own = sim->hosts[host_index].replica;
-    for (uint32_t i = 0; i < sim->host_count && is_of_this_release(sim, host_index); i++) {
-        if (!host_is_up(sim, i) || !is_of_this_release(sim, i))
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (!host_is_up(sim, i))
             continue;
         replica_adopt_bounds(sim->hosts[i].replica, ROLE_HOST, replica_bounds(own));
         replica_adopt_bounds(own, ROLE_HOST, replica_bounds(sim->hosts[i].replica));
@@ -395,10 +389,7 @@ void heartbeats_start(struct sim *sim, uint32_t host_index)
         return;
     }
     state->life++;
-    if (is_of_this_release(sim, host_index))
-        start_fence(sim, host_index, !state->has_run);
-    else
-        state->was_old = true;
+    start_fence(sim, host_index, !state->has_run);
     state->has_run = true;
 }
 

@@ -17,13 +17,12 @@ struct sim;
 struct transit;
 
 struct sim_heartbeat {
-    struct heartbeat *engine; /* NULL: the host is down, or acts as release 0.0.1 */
+    struct heartbeat *engine; /* NULL: the host is down */
     struct fence *fence;      /* of the heartbeat */
     uint32_t life;            /* also counts the starts of copies; it is the fence's run */
     uint32_t timer_count;     /* only the last timer counts */
     uint64_t wake_ns;
     bool has_run;       /* on this disk */
-    bool was_old;       /* it has acted as an older release */
     bool wants_commit;  /* for the numbers of others */
     bool has_lost_note; /* of its worker, since the last reload */
 

@@ -543,17 +543,6 @@ void host_wake(struct sim *sim, uint32_t host_index)
     sim_push(sim, wake_ns, (struct event){.kind = EVENT_HOST_WAKE, .a = host_index});
 }
 
-/* Reply like a host that supports only version 1. */
-static void answer_version(struct sim *sim, const struct sim_caller *to)
-{
-    const struct reply reply = {.kind = MESSAGE_HELLO,
-                                .status = REPLY_VERSION,
-                                .hello = {.host = sim->hosts[to->host_index].id,
-                                          .version_min = PROTOCOL_VERSION,
-                                          .version_max = PROTOCOL_VERSION}};
-    connection_answer(sim, to, &reply);
-}
-
 /* False: the writer's queue is full, also with the earlier requests of this packet. */
 static bool admit_write(struct sim *sim, const struct sim_caller *from, const struct request *request,
                         unsigned earlier_count)
@@ -578,8 +567,6 @@ void host_receive(struct sim *sim, const struct sim_caller *from, struct packet 
     struct request request;
     enum areg_error error =
         connection_hear_request(sim, from, packet) ? packet_open(&reader, packet, &version) : AREG_ENOTFOUND;
-    if (error == AREG_EVERSION)
-        answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request) ||
             reports_intercept(sim, from, &request) || answer_held(sim, &request, from))
@@ -614,7 +601,6 @@ void host_start(struct sim *sim, uint32_t host_index)
                                             .cluster = &sim->cluster,
                                             /* So few that keys share them. */
                                             .promise_count = 1u << 2 * (sim->options.seed % 4)};
-    host->has_links = connection_draw_links(sim);
     host->room = room_create(sim->room_bytes);
     CHECK(host->room != NULL);
     struct store_txn *txn = host_begin(host, STORE_WRITE);

@@ -262,7 +262,7 @@ struct sim_link *link_of(struct sim *sim, uint32_t client_index, uint32_t host_i
 
 /* ---------------------------------------------------------------- connections */
 
-/** Choose whether a new process uses links, or acts as an older release without them. */
+/** Choose whether a new client uses links, or acts as the first release, without them. */
 bool connection_draw_links(struct sim *sim);
 /** Connect or reconnect a process to a host. */
 void connection_up(struct sim *sim, uint32_t client_index, uint32_t host_index);
@@ -331,7 +331,6 @@ struct sim_host {
     struct replica *replica; /* NULL: the process is down */
     struct config_snapshot *snapshot;
     struct watchers *watchers;
-    bool has_links;    /* false: the process supports only version 1 of the protocol */
     struct room *room; /* receive memory, shared by its links */
     uint32_t life;
     uint64_t started_ns;  /* by its clock */
@@ -434,7 +433,7 @@ struct sim_client {
     uint64_t map_serial;         /* of its engine's map at the last check */
     bool is_old;                 /* a reconfigurer: it proposes like a release before the map */
     uint32_t life;
-    bool has_links;        /* see struct sim_host */
+    bool has_links;        /* false: the process speaks only version 1 of the protocol */
     uint32_t doomed_life;  /* a reconfigurer: in this life it sends nothing more, and soon dies */
     uint32_t doomed_shard; /* for which it was proposing */
     struct sim_clock clock;
@@ -689,7 +688,7 @@ struct sim {
     uint32_t moment_event_count; /* events handled since time last advanced */
     struct weather weather;
     struct capacity capacity;
-    unsigned old_permyriad; /* chance in 10,000 that a new process acts as an older release (connection.c) */
+    unsigned old_permyriad; /* chance in 10,000 that a new client acts as the first release (connection.c) */
     size_t piece_bytes;     /* larger payloads travel in pieces */
     uint64_t room_bytes;    /* each host's memory for payloads that arrive in pieces */
     struct nemesis nemesis;

@@ -178,7 +178,7 @@ void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct reque
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t other = config->hosts[i];
         const struct sim_host *host = &sim->hosts[other];
-        const bool is_excused = host->heartbeat.was_old || host->incarnation != host_first_incarnation(other);
+        const bool is_excused = host->incarnation != host_first_incarnation(other);
         if (other == host_index || is_excused ||
             (is_committed && stored_of(sim, other, host_index).latest.count >= shadow->vote_count))
             voters_add(&knowing, i);

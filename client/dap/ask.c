@@ -692,9 +692,6 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED &&
         !handoff_can_replace(ask, member_index)) {
         ask_fail(ask, AREG_ESTALE);
-    } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->kind >= POOL_DECIDED) {
-        member->status = REPLY_OK; /* Release 0.1.0 adopts only in plain configurations. Wait for its put. */
-        send_fragment(ask, member_index);
     } else if (status != REPLY_OK) {
         receive_refusal(ask, now_ns, member_index, status);
     } else if (is_answer(ask, now_ns, member_index, reply)) {

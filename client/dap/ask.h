@@ -209,8 +209,6 @@ struct ask {
     uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */
     bool was_overrun;          /* GET_DATA: in an earlier round, writers were faster than the fetches */
     uint32_t same_round_count; /* GET_DATA: whole rounds since a member's list has last changed */
-    uint64_t same_since_ns;    /* the end of the first of those rounds */
-    uint64_t same_ns;          /* from then to the end of the last one */
     uint32_t hedge_count;
     uint32_t retransmit_count;
     uint64_t ceiling_z; /* the largest in any reply */

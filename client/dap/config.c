@@ -83,8 +83,6 @@ static struct voters voters_of(const struct ask *ask)
     case ASK_REGISTER:
         voters_remove(&voters, own_index(ask));
         return voters;
-    case ASK_ACCEPT:
-        return voters_minus(code_deciders(ask->config->code), ask->question->skipped);
     default:
         return code_deciders(ask->config->code);
     }
@@ -167,7 +165,6 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         };
         if (request->transfer.parts)
             request->descriptor = question->descriptor;
-        /* Older releases drop a request with an order, and so get no parts. */
         if (question->heard_ns[member_index] == 0)
             request->payload = question->order;
         break;
@@ -196,15 +193,10 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
             ask_fail(ask, AREG_EBUSY); /* Another proposer has a larger ballot. */
         return;
     }
-    /* An older release does not store the serial number, so its promise would not keep old plans out. */
-    if (ask->kind == ASK_PREPARE && question->map_serial > 0 && !consensus->can_vote_empty)
-        return;
     voters_add(&ask->replied, member_index);
     if (ask->kind != ASK_PREPARE)
         return;
     voters_add(&question->promisers, member_index);
-    if (!consensus->can_vote_empty)
-        voters_add(&question->older, member_index);
     if (consensus->descriptor.bytes <= sizeof question->accepted_descriptor &&
         ballot_compare(consensus->accepted, question->accepted) > 0) {
         question->accepted = consensus->accepted;
@@ -268,8 +260,6 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
         ask->question->incarnations[member_index] = reply->hello.incarnation;
         ask->question->hello = reply->hello;
         ask->question->hello.numbers = (struct slice){0};
-        if (ask->question->needs_maps && !reply->hello.knows_maps)
-            ask_fail(ask, AREG_EVERSION);
         break;
     case ASK_JOIN:
     case ASK_FINALIZE:

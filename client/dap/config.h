@@ -34,15 +34,12 @@ struct config_question {
     uint8_t accepted_descriptor[CONFIG_ENCODED_BYTES_MAX]; /* under that ballot */
     size_t accepted_bytes;                                 /* 0: that was an empty vote, or nobody has voted */
     struct voters promisers;                               /* PREPARE: the members that have granted the ballot */
-    struct voters older;                                   /* those of them that cannot store an empty vote */
 
-    struct voters skipped; /* ACCEPT: members that are not asked */
-    bool is_restored;      /* READ_CONFIG: set if a member's data comes from an accepted copy */
+    bool is_restored; /* READ_CONFIG: set if a member's data comes from an accepted copy */
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
     bool trusts_cluster;                     /* GREET: `cluster` is not compared */
-    bool needs_maps;                         /* GREET: older releases fail with AREG_EVERSION */
     struct hello_reply hello;                /* GREET: of the last member, without commit numbers */
     struct slice map;                        /* WRITE_MAP: counted, borrowed */
     struct slice *copy;                      /* READ_MAP: gets a reference to the payload */

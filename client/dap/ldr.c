@@ -338,7 +338,7 @@ static void settle_floor(struct ask *ask, uint64_t now_ns)
 /* Start another round, keeping the results so far. Members that had no intact value may have one now. */
 static void begin_again(struct ask *ask, uint64_t now_ns)
 {
-    list_count_round(ask, now_ns);
+    list_count_round(ask);
     for (unsigned i = 0; i < ask->candidate_count; i++)
         ask->candidates[i].bent = (struct voters){0};
     for (unsigned i = 0; i < ask->config->member_count; i++)

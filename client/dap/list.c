@@ -206,35 +206,20 @@ static bool has_overflowed(const struct ask *ask)
     return false;
 }
 
-/* A member before release 0.3.0 does not show whether it may still register. An emptied one never will. */
-static bool awaits_registration(const struct ask *ask)
-{
-    if (ask->same_ns >= ASK_PATIENCE_NS)
-        return false;
-    for (unsigned i = 0; i < ask->config->member_count && ask->config->index == 0; i++)
-        if (ask->members[i].status == REPLY_UNKNOWN_CONFIG && !voters_has(ask->gone, i) && !ask->is_impatient)
-            return true;
-    return false;
-}
-
 static bool has_heard_all_holders(const struct ask *ask)
 {
     return voters_common(excuse_hopes(ask), code_holders(ask->config->code)).bits == 0;
 }
 
-void list_count_round(struct ask *ask, uint64_t now_ns)
+void list_count_round(struct ask *ask)
 {
-    if (ask->same_round_count == 0)
-        ask->same_since_ns = now_ns;
-    ask->same_ns = now_ns - ask->same_since_ns;
     ask->bent_round_count += has_bent(ask);
     ask->same_round_count += has_heard_all_holders(ask);
 }
 
 bool list_is_hopeless(const struct ask *ask)
 {
-    const bool is_doubtful =
-        ask->bent_round_count > 0 || has_bent(ask) || has_overflowed(ask) || awaits_registration(ask);
+    const bool is_doubtful = ask->bent_round_count > 0 || has_bent(ask) || has_overflowed(ask);
     return has_heard_all_holders(ask) &&
            ask->same_round_count >= (is_doubtful ? SAME_ROUND_COUNT_DOUBTFUL : SAME_ROUND_COUNT);
 }

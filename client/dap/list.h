@@ -25,7 +25,7 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
 /** GET_DATA: whether a member's last request was for its own fragment of this tag. */
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag);
 /** GET_DATA: call it at the end of a round, before resetting that. */
-void list_count_round(struct ask *ask, uint64_t now_ns);
+void list_count_round(struct ask *ask);
 /** GET_DATA: no value can be decoded. Whether more rounds would not change that. */
 bool list_is_hopeless(const struct ask *ask);
 /** GET_DATA: fail with AREG_ECORRUPT. `floor` is then a tag that a value from elsewhere must reach. */

@@ -392,10 +392,10 @@ static bool is_overrun(const struct ask *ask)
  * Restart the get-data, but keep the fragments received, and T0 as an upper bound. New replies may lower T0, since it
  * may stem from an abandoned write that reached too few of the members that are still up.
  */
-static void begin_again(struct ask *ask, uint64_t now_ns)
+static void begin_again(struct ask *ask)
 {
     unsigned kept_count = 0;
-    list_count_round(ask, now_ns);
+    list_count_round(ask);
     ask->was_overrun |= is_overrun(ask);
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
@@ -457,7 +457,7 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
     if (count >= target->needed_count)
         ask->again_ns = UINT64_MAX;
     else if (is_overrun(ask) && !ask->was_overrun)
-        begin_again(ask, now_ns);
+        begin_again(ask);
     else if (!list_awaits_late(ask, missing_count, candidate_fragment_bytes(ask, target), now_ns))
         list_plan_again(ask, now_ns);
 }
@@ -709,7 +709,7 @@ static enum areg_error decide_get_data(struct ask *ask, uint64_t now_ns)
         return AREG_OK;
     lower_floor(ask, now_ns);
     if (now_ns >= ask->again_ns) {
-        begin_again(ask, now_ns);
+        begin_again(ask);
         return AREG_OK;
     }
     /* Each turn discards a fragment or a candidate, raises the number of fragments needed, or returns. */

@@ -554,6 +554,14 @@ void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, un
     }
 }
 
+void client_peer_is_too_old(struct client *client, uint64_t now_ns, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].is_too_old = true;
+    peer_note_heard(client, peer_index);
+    client_peer_speaks_other_version(client, now_ns, peer_index);
+}
+
 /* Send the requests again that were sent to a peer before `before_ns` and have no reply. */
 static void resend(struct client *client, unsigned peer_index, uint64_t before_ns)
 {
@@ -592,10 +600,10 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->is_up = true;
     peer->denial = DENIAL_NONE;
     peer->absent_since_ns = 0;
-    peer->speaks_other_version = false;
+    peer->speaks_other_version = peer->is_too_old = false;
     peer->hello_ns = now_ns;
     peer->is_greeted = false;
-    peer->watches = WATCHES_UNKNOWN;
+    peer->may_watch = false;
     peer->is_doubted = peer->name.has_cluster = false;
     client->next_hinted = &client->hinted;
     peer_update_role(client);
@@ -643,6 +651,7 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
     CHECK(peer_index < client->peer_count);
     client->peers[peer_index].is_up = client->peers[peer_index].name.has_cluster = false;
     client->peers[peer_index].fence = FENCE_NONE;
+    client->peers[peer_index].is_too_old = false;
     peer_update_role(client);
     watches_take_connection(client, peer_index, now_ns);
     /* Its replies count as late from now on, so other members may be asked instead. */

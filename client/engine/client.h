@@ -306,6 +306,10 @@ int64_t client_shard_of_key(const struct cluster *cluster, const struct pool *po
 void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply);
 /** The peer uses an incompatible protocol version: operations that need it fail with AREG_EVERSION. */
 void client_peer_speaks_other_version(struct client *client, uint64_t now_ns, unsigned peer_index);
+/** The same for a peer whose release is too old (core/level.h), which their details then say. */
+void client_peer_is_too_old(struct client *client, uint64_t now_ns, unsigned peer_index);
+/** The address of a seed that is up, and too old; or NULL. */
+const char *client_too_old_seed(const struct client *client);
 /**
  * Call this before each client_peer_up(): the handshake has proved that the peer is this host, and has given the client
  * this role. For an open connection, the id is empty and the role is ROLE_OPEN. A peer with an id is asked and counted
@@ -321,6 +325,8 @@ void client_peer_refused(struct client *client, uint64_t now_ns, unsigned peer_i
 enum denial client_seeds_denial(const struct client *client);
 /** The same after a wait in vain for the cluster map: now it is enough that one seed has refused this client. */
 enum denial client_seeds_verdict(const struct client *client);
+/** Whether a wait for the cluster map is in vain: all seeds have refused this client, or all are too old. */
+bool client_seeds_refuse(const struct client *client);
 /** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);

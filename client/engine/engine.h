@@ -56,6 +56,7 @@ struct client_peer {
     bool is_idle;        /* it was in no view at the last sweep, and was not needed since */
     bool is_up;          /* as reported by the transport */
     bool speaks_other_version;
+    bool is_too_old;           /* that is the reason; only while it is up */
     uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
@@ -66,7 +67,7 @@ struct client_peer {
     unsigned outvoted_count;   /* seeds: 1 + the HELLOs sent since it replied with `is_outvoted`; 0: it has not */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
     enum fence_state fence;    /* as its last reply on this connection has shown it */
-    enum { WATCHES_UNKNOWN, WATCHES_YES, WATCHES_NO } watches; /* as its HELLO on this connection has shown it */
+    bool may_watch;            /* it has answered a HELLO on this connection, and no watch's reply is overdue since */
     struct client_peer_name name;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
     struct host_id moved;  /* the host that the setting `moved` places at this address; "": none */

@@ -39,7 +39,6 @@ enum areg_error errand_submit(struct client *client, struct operation *operation
     operation->outcome.fence = FENCE_NONE;
     operation->question->cluster = client->cluster->digest;
     operation->question->map_serial = op->visit.map ? op->visit.map->serial : op->change.map_serial;
-    operation->question->needs_maps = op->kind == CLIENT_JOIN;
     operation->next = op->visit.map ? slice_ref(op->visit.map->encoded) : (struct slice){0};
     return AREG_OK;
 }
@@ -83,7 +82,7 @@ static void compare_maps(struct client *client, struct operation *operation, uin
     const struct config_question *question = operation->question;
     operation->outcome.hello = question->hello;
     operation->outcome.fence = client->peers[operation->view->peers[0]].fence;
-    if (operation->next.bytes == 0 || !question->hello.knows_maps ||
+    if (operation->next.bytes == 0 || operation->outcome.fence == FENCE_DAMAGED ||
         question->hello.copy_serial == question->map_serial)
         operation_end(client, operation, AREG_OK);
     else

@@ -322,11 +322,14 @@ static void describe_damaged(struct operation *operation)
         operation->outcome.detail[0] = 0; /* The sentence of the error says it all. */
 }
 
-/* Why a peer has not answered; `status` is that of its last reply. */
-static const char *silence_at(const struct client *client, const struct client_peer *peer, enum reply_status status)
+/* Why a peer has not answered; `status` is that of its last reply, and `before` the detail so far. */
+static const char *silence_at(const struct client *client, const struct client_peer *peer, enum reply_status status,
+                              const char *before)
 {
     if (peer->denial == DENIAL_HOST_UNTRUSTED || peer->denial == DENIAL_HOST_OPEN)
         return "has no trusted key";
+    if (peer->is_too_old)
+        return strstr(before, LEVEL_TOO_OLD_TEXT) ? "runs an older release, too" : LEVEL_TOO_OLD_TEXT;
     if (peer_is_of_other_cluster(client, peer))
         return "has another cluster file";
     if (!client->cluster && peer->outvoted_count > 0)
@@ -376,8 +379,9 @@ static void describe_missing(struct client *client, struct operation *operation,
             return;
         }
         for (unsigned i = 0; i < client->seed_count && used_bytes < room_bytes; i++)
-            used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
-                                           client->peers[i].address, silence_at(client, &client->peers[i], REPLY_OK));
+            used_bytes +=
+                (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
+                                 client->peers[i].address, silence_at(client, &client->peers[i], REPLY_OK, text));
         return;
     }
     const struct ask *ask = &operation->ask;
@@ -401,7 +405,7 @@ static void describe_missing(struct client *client, struct operation *operation,
         const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
         used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s",
                                        used_bytes ? "; " : "", member->id.text, member->address,
-                                       is_other ? "the address leads to host " : silence_at(client, peer, status),
+                                       is_other ? "the address leads to host " : silence_at(client, peer, status, text),
                                        is_other ? peer->proved.text : "");
     }
 }

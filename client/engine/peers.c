@@ -241,6 +241,22 @@ const char *client_outvoted_seed(const struct client *client)
     return NULL;
 }
 
+const char *client_too_old_seed(const struct client *client)
+{
+    for (const struct client_peer *seed = client->peers; seed < client->peers + client->seed_count; seed++)
+        if (seed->is_too_old)
+            return seed->address;
+    return NULL;
+}
+
+bool client_seeds_refuse(const struct client *client)
+{
+    bool are_too_old = client->seed_count > 0;
+    for (unsigned i = 0; i < client->seed_count; i++)
+        are_too_old &= client->peers[i].is_too_old;
+    return are_too_old || client_seeds_denial(client);
+}
+
 static uint64_t hello_ns(const struct client_peer *peer)
 {
     return u64_max(peer->hello_ns, peer->hello_ns_min);
@@ -284,7 +300,7 @@ bool peer_next_greeting(struct client *client, struct client_send *send)
 void peer_note_hello(struct client_peer *peer, const struct reply *reply)
 {
     peer->name.host = reply->hello.host;
-    peer->watches = reply->hello.knows_watch ? WATCHES_YES : WATCHES_NO;
+    peer->may_watch = true;
     if (reply->payload.bytes == 0)
         return;
     peer->name.has_cluster = true;

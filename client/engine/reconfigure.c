@@ -149,7 +149,6 @@ static void begin(struct client *client, struct operation *operation, enum step 
         extend(operation, now_ns);
     reconfiguration->question.map_serial = reconfiguration->map_serial;
     reconfiguration->question.runs = &reconfiguration->runs;
-    reconfiguration->question.needs_maps = reconfiguration->map_serial > 0;
     const enum areg_error error =
         step == STEP_SCAN
             ? ask_begin_list_keys(&operation->ask, &options, &reconfiguration->scanned, now_ns)
@@ -321,7 +320,7 @@ static void prepare(struct client *client, struct operation *operation, uint64_t
     question->ballot = reconfiguration->ballot;
     question->accepted = (struct ballot){0};
     question->accepted_bytes = 0;
-    question->promisers = question->older = question->skipped = (struct voters){0};
+    question->promisers = (struct voters){0};
     begin(client, operation, STEP_PREPARE, now_ns);
 }
 
@@ -348,16 +347,9 @@ static void vote_empty(struct client *client, struct operation *operation, uint6
     const bool has_nobody_voted = silent.bits == 0 && question->accepted.round == 0;
     if (has_nobody_voted || reconfiguration->order.gone.bits || PLANTED(PLANT_RESUME_NO_VOTE)) {
         reconfigure_end(client, operation, AREG_OK);
-    } else if (code_is_quorum(current->code, QUORUM_DECIDE, voters_minus(question->promisers, question->older))) {
-        question->descriptor = reconfiguration->current->descriptor;
-        question->skipped = question->older;
-        begin(client, operation, STEP_VOTE_EMPTY, now_ns);
     } else {
-        const unsigned member_index = (unsigned)__builtin_ctz(silent.bits ? silent.bits : question->older.bits);
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "%s may store an interrupted proposal, and hosts before 0.2.0 cannot cancel it",
-                 current->members[member_index].id.text);
-        reconfigure_end(client, operation, AREG_EMAYBE);
+        question->descriptor = reconfiguration->current->descriptor;
+        begin(client, operation, STEP_VOTE_EMPTY, now_ns);
     }
 }
 

@@ -68,7 +68,7 @@ void reconfigure_give_up(struct client *client, struct operation *operation, enu
     const struct view *own = reconfiguration->own;
     const bool is_shown = is_own(reconfiguration) && reconfiguration->step >= STEP_INSTALL; /* in outcome.pending */
     const bool is_beyond = reconfiguration->goal == RECONFIGURE_LOOK && reconfiguration->step == STEP_LOOK_BEYOND;
-    if (is_beyond && (error == AREG_EUNAVAIL || error == AREG_EACCES)) {
+    if (is_beyond && (error == AREG_EUNAVAIL || error == AREG_EACCES || error == AREG_EVERSION)) {
         error = AREG_OK; /* The pending configuration was found; only its successor is unknown. */
     } else if (own && !is_shown) {
         const enum areg_error effect = reconfigure_effect(reconfiguration);
@@ -99,10 +99,7 @@ void reconfigure_describe_refusal(struct operation *operation)
     const struct ask *ask = &operation->ask;
     char *detail = operation->outcome.detail;
     const size_t room_bytes = sizeof operation->outcome.detail;
-    if (ask->error == AREG_EVERSION && ask->kind == ASK_GREET && ask->question->hello.incarnation != 0 &&
-        !ask->question->hello.knows_maps && ask->question->needs_maps)
-        snprintf(detail, room_bytes, "%s runs a release before 0.2.0; upgrade it", ask->question->hello.host.text);
-    else if (ask->error == AREG_EINVAL && ask->kind == ASK_GREET)
+    if (ask->error == AREG_EINVAL && ask->kind == ASK_GREET)
         snprintf(detail, room_bytes,
                  "the host at a member's address has another id or belongs to another cluster; check the addresses");
     else if (ask->error == AREG_EINVAL && ask->kind == ASK_JOIN)

@@ -14,7 +14,7 @@
 
 /* What a quorum of a configuration does for the watch. Each level includes those before it. */
 enum support {
-    SUPPORT_OLD,     /* the hosts' release has no watches */
+    SUPPORT_OLD,     /* this client cannot talk to the hosts' release */
     SUPPORT_DENIED,  /* they deny access */
     SUPPORT_SILENT,  /* they have sent nothing for WATCH_SILENCE_NS */
     SUPPORT_ABSENT,  /* they are down, or do not serve the configuration */
@@ -44,8 +44,7 @@ static enum support support_of_member(const struct client *client, const struct 
 {
     const struct watch_feed *feed = watch_feed_of(watch, shard, view->peers[member_index]);
     const struct client_peer *peer = &client->peers[feed->peer_index];
-    /* A host with a damaged store does not show that it has watches. */
-    if ((peer->watches == WATCHES_NO && peer->fence != FENCE_DAMAGED) || peer->speaks_other_version)
+    if (peer->speaks_other_version)
         return SUPPORT_OLD;
     if (denial_at(client, feed) != DENIAL_NONE)
         return SUPPORT_DENIED;
@@ -116,7 +115,13 @@ static void refuse(const struct client *client, struct watch *watch, enum suppor
         if (denial != DENIAL_NONE)
             watch_fail(watch, AREG_EACCES, detail);
     }
-    watch_fail(watch, AREG_EVERSION, "too many hosts run a release without watches; upgrade them");
+    for (uint32_t i = 0; i < watch->feed_count; i++) {
+        const struct client_peer *peer = &client->peers[watch->feeds[i].peer_index];
+        snprintf(detail, sizeof detail, "%.100s " LEVEL_TOO_OLD_TEXT, peer->address);
+        if (peer->is_too_old)
+            watch_fail(watch, AREG_EVERSION, detail);
+    }
+    watch_fail(watch, AREG_EVERSION, "too many hosts speak another protocol version");
 }
 
 /* The members may have left the cluster. Any other host may then name the configuration that has replaced them. */

@@ -77,7 +77,7 @@ bool watch_feeds_match(struct client *client, struct watch *watch, uint64_t now_
 
 static struct request request_of(const struct client *client, const struct watch *watch, const struct watch_feed *feed)
 {
-    if (client->peers[feed->peer_index].watches == WATCHES_UNKNOWN)
+    if (!client->peers[feed->peer_index].may_watch)
         return (struct request){.kind = MESSAGE_HELLO, .op = feed->op, .phase = watch->slot};
     return (struct request){.kind = MESSAGE_WATCH,
                             .op = feed->op,
@@ -97,14 +97,14 @@ bool watch_feeds_next_send(struct client *client, struct watch *watch, uint64_t 
         if (feed->due_ns > now_ns)
             continue;
         feed->due_ns = UINT64_MAX;
-        if (!peer->is_up || peer->watches == WATCHES_NO)
+        if (!peer->is_up)
             continue; /* until the next connection */
         feed->is_withheld = watch->unread_count >= WATCH_UNREAD_COUNT_MAX;
         if (feed->is_withheld)
             continue;
         /* The reply is overdue. A greeting is an ordinary request, so the driver finds out about a dead connection. */
         if (feed->is_awaited)
-            peer->watches = WATCHES_UNKNOWN;
+            peer->may_watch = false;
         *send = (struct client_send){feed->peer_index, request_of(client, watch, feed)};
         if (send->request.kind == MESSAGE_HELLO)
             peer_note_sent(client, feed->peer_index, now_ns);

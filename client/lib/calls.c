@@ -348,7 +348,7 @@ size_t calls_turn(struct areg_client *client)
     }
     take_news(client);
     const bool has_map_news =
-        !ring_is_empty(&calls->mapless) && (calls->cluster || client_seeds_denial(client->engine));
+        !ring_is_empty(&calls->mapless) && (calls->cluster || client_seeds_refuse(client->engine));
     if (!has_map_news && ring_is_empty(&calls->ready) && ring_is_empty(&calls->blocked) &&
         (calls->timers.count == 0 || timer_heap_due_ns(&calls->timers) >= clock_now_ns()))
         return 0;

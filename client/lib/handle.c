@@ -458,10 +458,16 @@ enum areg_error handle_why_no_cluster(struct areg_client *client, char detail[HA
     const enum areg_error limit = handle_limit(client);
     const enum denial denial = client_seeds_verdict(client->engine);
     const char *outvoted = client_outvoted_seed(client->engine);
+    const char *old = client_too_old_seed(client->engine);
+    const bool is_in_vain = client_seeds_refuse(client->engine);
     hub_unlock(client);
     if (denial || limit) {
         snprintf(detail, HANDLE_DETAIL_BYTES, "%s", denial ? denial_sentence(denial) : handle_limit_sentence(limit));
         return denial ? AREG_EACCES : limit;
+    }
+    if (old) {
+        snprintf(detail, HANDLE_DETAIL_BYTES, "%s " LEVEL_TOO_OLD_TEXT, old);
+        return is_in_vain ? AREG_EVERSION : AREG_EUNAVAIL; /* Another seed may still come up. */
     }
     if (outvoted) {
         snprintf(detail, HANDLE_DETAIL_BYTES,

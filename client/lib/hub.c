@@ -379,7 +379,7 @@ static void settle_touched(struct hub *hub)
         if (!client->seat.is_held_back)
             hub_post(client);
         client->seat.is_alarmed |=
-            client->seat.wants_cluster && (client_is_ready(client->engine) || client_seeds_denial(client->engine));
+            client->seat.wants_cluster && (client_is_ready(client->engine) || client_seeds_refuse(client->engine));
         if (client_has_done(client->engine) || client->seat.is_curious || client->seat.is_alarmed)
             wake(hub, client);
     }

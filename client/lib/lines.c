@@ -235,7 +235,7 @@ static struct areg_client *find_client(const struct hub *hub, unsigned number)
     return client && client->engine ? client : NULL;
 }
 
-enum line_event { LINE_UP, LINE_DOWN, LINE_REFUSED, LINE_OTHER_VERSION };
+enum line_event { LINE_UP, LINE_DOWN, LINE_REFUSED, LINE_OTHER_VERSION, LINE_TOO_OLD };
 
 /* Tell all engines that use this host. */
 static void tell_all(struct hub *hub, unsigned line_index, enum line_event event, enum denial denial)
@@ -253,6 +253,8 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
             client_peer_down(client->engine, clock_now_ns(), peer_index);
         else if (event == LINE_REFUSED)
             client_peer_refused(client->engine, clock_now_ns(), peer_index, denial);
+        else if (event == LINE_TOO_OLD)
+            client_peer_is_too_old(client->engine, clock_now_ns(), peer_index);
         else
             client_peer_speaks_other_version(client->engine, clock_now_ns(), peer_index);
         touch(hub, client);
@@ -273,8 +275,10 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
 
 static void read_reply(struct hub *hub, unsigned line_index, const struct reply *reply)
 {
+    if (host_release_is_answer(reply))
+        return;
     if (reply->status == REPLY_VERSION)
-        tell_all(hub, line_index, LINE_OTHER_VERSION, DENIAL_NONE);
+        tell_all(hub, line_index, reply->hello.is_too_old ? LINE_TOO_OLD : LINE_OTHER_VERSION, DENIAL_NONE);
     if (reply->op != 0) {
         deliver(hub, line_index, find_client(hub, client_number_of(reply->op)), reply);
         return;
@@ -325,7 +329,8 @@ static void take_packet(struct hub *hub, uint16_t line_index, struct packet *pac
         read_packet(hub, line_index, packet);
         packet_fini(packet);
     } else if (error == AREG_EVERSION) {
-        read_reply(hub, line_index, &(struct reply){.status = REPLY_VERSION});
+        const struct reply refusal = {.status = REPLY_VERSION, .hello.is_too_old = link_host_is_too_old(link)};
+        read_reply(hub, line_index, &refusal);
     }
     send_parcels(hub, line_index); /* the packet may have granted room for queued payloads */
 }

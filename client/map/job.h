@@ -39,7 +39,7 @@ enum map_goal {
     /*
      * Found the map, or complete a founding. `edited` is map 0 with the present hosts (racks, weights, incarnations),
      * and with the map's own pool, whose members must be up. Hosts that only the configurations name are added.
-     * AREG_EVERSION: a member has an older release. Without `edited`, only a founding that has begun is completed;
+     * AREG_EVERSION: a member's release is too old. Without `edited`, only a founding that has begun is completed;
      * AREG_ENOTFOUND: there is none.
      */
     MAP_FOUND,

@@ -5,8 +5,6 @@
  * A request is sent when its host is connected, and again on each new connection. It is repeated while the host is
  * silent or busy; any other reply is final. A run ends when each host has answered all its requests, has refused the
  * connection, or has used up its time (enum direct_wait).
- *
- * Hosts of 0.1.0 drop the rest of a packet with a kind that they do not know. Later ones answer "unsupported".
  */
 #ifndef CLIENT_PORT_DIRECT_H
 #define CLIENT_PORT_DIRECT_H
@@ -110,5 +108,11 @@ void direct_fini(struct direct *direct);
 
 /** For the driver, with the lock: a reply has come on this line. */
 void direct_hear(struct direct *direct, unsigned line, const struct reply *reply);
+
+/** Whether the request has ended because the host's release is too old (core/level.h). */
+static inline bool direct_is_too_old(const struct direct_request *asked)
+{
+    return asked->error == AREG_EVERSION && asked->reply.status == REPLY_VERSION && asked->reply.hello.is_too_old;
+}
 
 #endif

@@ -92,7 +92,7 @@ const struct cluster *port_await_cluster(struct port *port, uint64_t until_ns)
 {
     const struct client *engine = port_lock(port);
     port->driver->listen(port, 0);
-    while (!client_cluster(engine) && !client_seeds_denial(engine) && !port_is_interrupted(port) &&
+    while (!client_cluster(engine) && !client_seeds_refuse(engine) && !port_is_interrupted(port) &&
            port_now_ns(port) < until_ns)
         port->driver->listen(port, until_ns);
     const struct cluster *cluster = client_cluster(engine);

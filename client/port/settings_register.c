@@ -103,7 +103,7 @@ static enum areg_error ask_hosts(const struct settings_register *place, const st
     return port_is_interrupted(place->port) ? AREG_ECANCELED : error;
 }
 
-/* A host of an earlier release answers, too: it has no copy. */
+/* A host that does not know the request answers, too: it has no copy. */
 static enum areg_error take_newer_copy(const struct settings_register *from, enum direct_wait wait,
                                        struct cluster_settings *settings)
 {
@@ -114,7 +114,7 @@ static enum areg_error take_newer_copy(const struct settings_register *from, enu
         const struct direct_request *asked = &direct.requests[i];
         const bool is_shown = !asked->error && asked->reply.status == REPLY_OK;
         struct cluster_settings copy = {0};
-        has_answer |= is_shown || asked->error == AREG_EVERSION;
+        has_answer |= is_shown || (asked->has_reply && asked->reply.status == REPLY_UNSUPPORTED);
         if (is_shown && cluster_settings_decode(asked->reply.payload, &copy) == AREG_ENOMEM)
             return AREG_ENOMEM;
         const bool is_newer = copy.serial > settings->serial && config_id_equal(copy.cluster, from->map->cluster);

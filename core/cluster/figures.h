@@ -32,7 +32,7 @@
 #define FIGURE_BYTES_OUT "net.bytes_out"
 #define FIGURE_HEARD_MS "heard_ms"
 
-/* Hosts before 0.1.0 may lack these. One without `history_max` or `scrub` does not know the messages for it. */
+/* Earlier commands take the first two, `history_max` and `repair.shards` as signs of what a host can do. */
 #define FIGURE_CAN_DECIDE "can_decide"
 #define FIGURE_CAN_COMPACT "can_compact"
 #define FIGURE_TOMBSTONE_COUNT "store.tombstone_count"
@@ -67,7 +67,7 @@
 /* Since 0.4.0. */
 #define FIGURE_PENDING "pending"
 
-/* Since 0.3.0. A host without it does not know the code ec. */
+/* Since 0.3.0, whose commands take it as the sign that a host knows the code ec. */
 #define FIGURE_HANDOFF_BYTES "store.handoff_bytes"
 
 /* Since 0.2.0. */
@@ -88,7 +88,7 @@
 #define FIGURE_READ_US "service.read_us"
 #define FIGURE_WRITE_US "service.write_us"
 
-/* The most that FIGURE_HEARD_MS shows for a link that works. Release 0.0.1 renews it only after a STATUS. */
+/* The most that FIGURE_HEARD_MS shows for a link that works. */
 enum { GREETING_INTERVAL_MS = 2000 };
 
 /* A host counts as stalled when FIGURE_BATCH_AGE_US is above this: twice the default timeout of clients. */

@@ -16,7 +16,7 @@ struct listed_key {
     bool is_intent;        /* only a read can tell: the key is locked, or on a merged page perhaps half written */
     bool is_confirmed;     /* exactly this entry; with `has_summary`, or a tombstone for a compaction */
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
-    bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
+    bool has_size;         /* only if the request asks for sizes */
     uint32_t value_bytes;
     /* Only if the request asks for summaries. */
     bool has_summary;

@@ -179,7 +179,6 @@ enum areg_error local_hosts_connect(const struct local_cluster *cluster, struct 
     return error;
 }
 
-/* Hosts of former releases do not report whether they serve, so they count as serving. */
 static void count_starting(const struct areg_host_status *host, void *arg)
 {
     unsigned *count = arg;

@@ -55,7 +55,7 @@ static void take_host(const struct areg_host_status *host, void *arg)
         readings->at[readings->count++] = reading;
 }
 
-/* Any two loads that have read a majority have a host in common. Hosts of older releases answer without a clock. */
+/* Any two loads that have read a majority have a host in common. */
 static bool is_enough(const struct measurement *measurement, uint32_t timeout_ms)
 {
     if (2 * measurement->read_count > measurement->host_count)

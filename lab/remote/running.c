@@ -127,7 +127,7 @@ static void take_host(const struct areg_host_status *host, void *arg)
     if (!status.uptime_s.is_known) /* It has sent no status. */
         return;
     trial->syncs = !status.skips_sync;
-    if (status.security.state != SECURITY_OLDER)
+    if (status.security.state != SECURITY_UNKNOWN)
         trial->is_secure = status.security.state != SECURITY_OFF;
 }
 

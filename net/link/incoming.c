@@ -235,7 +235,7 @@ static enum areg_error receive_plain(struct peer_link *link, uint64_t now_ns, co
 {
     if (is_client(link)) {
         link->client.silent_ns = 0;
-        return pulse_hear_greeting(link, packet, now_ns) ? AREG_ENOTFOUND : AREG_OK;
+        return pulse_hear_greeting(link, packet, now_ns);
     }
     if (link->version != PROTOCOL_VERSION)
         link_restart(link); /* the other end has started again */
@@ -248,6 +248,9 @@ enum areg_error link_receive(struct peer_link *link, uint64_t now_ns, struct pac
     struct packet_line line;
     uint32_t version;
     enum areg_error error = packet_validate(packet, &version, &line, &link->why);
+    /* A host sends lines only after its client has, which a client does only to a supported host. */
+    if (!error && version != PROTOCOL_VERSION && is_client(link) && link->client.release != HOST_RELEASE_SUPPORTED)
+        error = AREG_ENOTFOUND;
     if (error == AREG_OK) {
         if (version == PROTOCOL_VERSION_LINES && link->version != version) {
             link->version = version;

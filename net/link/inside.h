@@ -19,9 +19,6 @@
 #include "net/link/window.h"
 #include "net/wire/seal.h"
 
-/* The phase of the link's own HELLO messages (its pings in version 1), and of their replies. */
-enum { GREETING_PHASE = UINT32_MAX };
-
 /** Messages that are sent in one packet, or a single large one. */
 struct batch {
     struct batch *next;
@@ -61,21 +58,19 @@ struct gathering {
 
 /** The state of a client's end. */
 struct client_end {
-    bool has_sent_lines;     /* on this connection */
-    bool wants_greeting;     /* a HELLO is due */
-    unsigned greeting_count; /* unanswered */
-    uint64_t granted;        /* position up to which large payloads may be sent */
-    uint64_t unasked_bytes;  /* payloads up to this size need no grant */
-    uint64_t told_want;      /* the last `want` sent to the host */
-    bool wants_ping;         /* a ping is due */
-    uint64_t pinged_ns;      /* time of the last ping */
-    uint64_t silent_ns;      /* time of the first ping since the host was last heard; 0: none */
-    uint64_t left_ns;        /* when the socket last made progress sending */
-    uint64_t lost_ns;        /* unanswered requests posted before this time are lost */
+    enum host_release release;
+    bool has_dropped;       /* replies, while the release was unknown */
+    bool wants_greeting;    /* a HELLO is due */
+    uint64_t granted;       /* position up to which large payloads may be sent */
+    uint64_t unasked_bytes; /* payloads up to this size need no grant */
+    uint64_t told_want;     /* the last `want` sent to the host */
+    bool wants_ping;        /* a ping is due */
+    uint64_t pinged_ns;     /* time of the last ping */
+    uint64_t silent_ns;     /* time of the first ping since the host was last heard; 0: none */
+    uint64_t left_ns;       /* when the socket last made progress sending */
+    uint64_t lost_ns;       /* unanswered requests posted before this time are lost */
     uint64_t wake_ns;
-    uint64_t kept_bytes;   /* bytes still queued after the last link_drop_before() */
-    uint64_t repeated_ns;  /* version 1: when requests were last declared lost */
-    unsigned repeat_count; /* version 1: retransmissions in a row */
+    uint64_t kept_bytes; /* bytes still queued after the last link_drop_before() */
 };
 
 /*
@@ -112,7 +107,7 @@ struct peer_link {
     void *context;
     struct random_source random;
     const char *why;
-    uint32_t version; /* protocol version; 0: a client's end does not know yet, and uses version 1 */
+    uint32_t version; /* protocol version; 0: a client's end awaits the reply to its greeting, and uses version 1 */
     uint64_t id;      /* of the connection; 0: a client's end does not know yet */
     uint64_t old_id;  /* of the previous connection */
     size_t piece_bytes;
@@ -188,7 +183,7 @@ uint64_t link_wanted_end(const struct peer_link *link);
 void pulse_init(struct client_end *client);
 void pulse_note_posted(struct peer_link *link, uint64_t now_ns);
 void pulse_note_lost(struct peer_link *link, uint64_t before_ns);
-/** Look for a reply to a greeting. True: the packet holds nothing else. */
-bool pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns);
+/** Look into a packet of version 1 for the reply to a greeting. The results are those of link_receive(). */
+enum areg_error pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns);
 
 #endif

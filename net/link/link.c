@@ -112,6 +112,16 @@ void link_connect(struct peer_link *link, uint64_t now_ns)
     link->client.pinged_ns = now_ns;
 }
 
+void link_trust_release(struct peer_link *link)
+{
+    link->client.release = HOST_RELEASE_SUPPORTED;
+}
+
+bool link_host_is_too_old(const struct peer_link *link)
+{
+    return link->client.release == HOST_RELEASE_TOO_OLD;
+}
+
 /* ---------------------------------------------------------------- exchanging lines */
 
 uint64_t link_wanted_end(const struct peer_link *link)
@@ -131,7 +141,6 @@ struct packet_line link_make_line(struct peer_link *link, uint64_t now_ns)
     link->must_tell = false;
     if (is_client(link)) {
         struct client_end *client = &link->client;
-        client->has_sent_lines = true;
         line.want = client->told_want = link_wanted_end(link);
         if (client->wants_ping)
             line.ping = outgoing_oldest_ns(link, now_ns);

@@ -1,8 +1,11 @@
 /*
  * One end of a connection between a client and a host, without socket or clock. It turns messages into parcels and
  * back; a parcel is a packet (net/wire/packet.h) as sent on the wire. The link decides what may be sent when, whether
- * the peer is alive, and which requests were lost. It speaks both versions of the protocol: a connection begins in
- * version 1, and goes on in version 2 if both ends can.
+ * the peer is alive, and which requests were lost. A connection begins in version 1 of the protocol, and goes on in
+ * version 2 after the host's greeting. Only clients of the first release stay in version 1.
+ *
+ * A client's end passes on no vote before it knows the host's release (net/link/host_release.h). To a host that is too
+ * old, it then sends a greeting in the place of each request, so that the reply ends that request with AREG_EVERSION.
  *
  * In version 2 a payload above PIECE_BYTES_MAX travels in pieces, so that small messages pass between them, and it is
  * sent only when the host has room for all of it. The order of small messages is kept; payloads may come later.
@@ -32,6 +35,7 @@
 #ifndef NET_LINK_LINK_H
 #define NET_LINK_LINK_H
 
+#include "net/link/host_release.h"
 #include "net/link/room.h"
 #include "net/link/throttle.h"
 #include "net/wire/packet.h"
@@ -81,7 +85,8 @@ bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *pa
  * Returns  AREG_OK         `*packet` now holds messages, for packet_open(); the caller owns it (packet_fini).
  *          AREG_ENOTFOUND  There is no message for the caller: it was a piece, or news for the link itself.
  *          AREG_EINVAL     It was malformed; link_why() says how.
- *          AREG_EVERSION   It is of a version that we do not speak. A host answers REPLY_VERSION.
+ *          AREG_EVERSION   It is of a version that we do not speak, or see link_host_is_too_old(). A host answers
+ *                          REPLY_VERSION.
  *          With all errors the parcel has been dropped (packet_fini).
  */
 enum areg_error link_receive(struct peer_link *link, uint64_t now_ns, struct packet *packet) MUST_USE;
@@ -103,6 +108,9 @@ uint64_t link_queued_bytes(const struct peer_link *link);
  * connection is down, do not post or call link_tick().
  */
 void link_connect(struct peer_link *link, uint64_t now_ns);
+
+/** Whether the host on this connection has shown that it is of a release before those of core/level.h. */
+bool link_host_is_too_old(const struct peer_link *link);
 
 enum link_verdict {
     LINK_FINE,
@@ -136,10 +144,7 @@ bool link_lacked_memory(const struct peer_link *link, uint64_t since_ns);
  * connections, and an operation would otherwise notice only in its next phase.
  */
 void link_ping(struct peer_link *link, uint64_t now_ns);
-/**
- * Report that the socket has sent bytes since the last call, which shows that the host is alive. Without these calls, a
- * large request to a version 1 host would be posted again while it is still being sent.
- */
+/** Report that the socket has sent bytes since the last call, which shows that the host is alive. */
 void link_note_left(struct peer_link *link, uint64_t now_ns);
 
 /* ---------------------------------------------------------------- a host's end */
@@ -156,6 +161,8 @@ void link_work_end(struct peer_link *link, unsigned turn, unsigned count);
 
 /** Set the largest piece size, before anything is posted. The default and maximum is PIECE_BYTES_MAX. */
 void link_set_piece_bytes(struct peer_link *link, size_t piece_bytes);
+/** After link_connect(): do not ask for the host's release. For a network that reorders packets, unlike TCP. */
+void link_trust_release(struct peer_link *link);
 /** Move the first payload of a parcel to where the next piece belongs, as if it had been received there. */
 void link_place(const struct peer_link *link, struct packet *parcel);
 /** Assert every invariant. */

@@ -235,6 +235,10 @@ enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const
     struct client_end *client = &link->client;
     CHECK(is_client(link));
     pulse_note_posted(link, now_ns);
+    if (link_host_is_too_old(link)) {
+        client->wants_greeting = true;
+        return AREG_OK;
+    }
     client->kept_bytes = u64_min(client->kept_bytes, link->queued_bytes);
     if (link_is_crowded(link))
         client->wake_ns = 1;
@@ -404,9 +408,11 @@ static bool send_greeting(struct peer_link *link, struct packet *parcel)
     struct batch *batch = take_batch(link, 0);
     const bool is_made = batch && packet_add_request(batch->writer, &greeting) == AREG_OK;
     if (is_made) {
+        const struct request query = host_release_query();
+        if (link->client.release == HOST_RELEASE_UNKNOWN)
+            (void)!packet_add_request(batch->writer, &query); /* or else the next ping asks */
         packet_take(batch->writer, parcel);
         link->client.wants_greeting = false;
-        link->client.greeting_count++;
     }
     if (batch)
         give_batch(link, batch);

@@ -2,14 +2,12 @@
  * The client's end of a link: detects dead hosts and lost requests.
  *
  * While a reply is late, the host is pinged. It answers a ping once it has handled all earlier requests and sent their
- * replies. So a request that is still unanswered then is lost. In version 1 a ping is a HELLO, which only shows that
- * the host is alive; there, a timeout decides that a request is lost.
+ * replies. So a request that is still unanswered then is lost. Until the host has answered the greeting, a
+ * ping is another greeting, which only shows that the host is alive.
  */
 #include "net/link/inside.h"
 
-#include "core/base/backoff.h"
 #include "core/base/minmax.h"
-#include "core/base/time_units.h"
 
 /* A reply is late after this time, which is also the interval between pings. */
 #define PING_NS UINT64_C(500000000)
@@ -18,8 +16,6 @@
  * loaded machine, and well below an operation's default deadline of 5 s.
  */
 #define SILENCE_NS UINT64_C(2500000000)
-/* In version 1 requests are sent again after this, doubling up to the maximum. */
-static const struct backoff repeat_backoff = {.first_ns = SECOND, .max_ns = 4 * SECOND};
 
 void pulse_init(struct client_end *client)
 {
@@ -52,42 +48,20 @@ uint64_t link_wake_ns(const struct peer_link *link)
 
 /* ---------------------------------------------------------------- greetings */
 
-/* Whether the host speaks version 1 only: this is how it answers a greeting of version 2. */
-static bool is_fall_back(const struct peer_link *link, const struct reply *reply)
-{
-    return reply->status == REPLY_VERSION && link->client.has_sent_lines &&
-           reply->hello.version_min <= PROTOCOL_VERSION && reply->hello.version_max < PROTOCOL_VERSION_LINES;
-}
-
 /* Whether the reply is for the link alone. */
-static bool hear(struct peer_link *link, const struct reply *reply, uint64_t now_ns)
+static bool hear(struct peer_link *link, const struct reply *reply)
 {
-    if (reply->kind != MESSAGE_HELLO)
+    if (reply->kind != MESSAGE_HELLO && !host_release_is_answer(reply))
         return false;
-    if (is_fall_back(link, reply)) {
-        if (link->version != PROTOCOL_VERSION) {
-            link_restart(link);
-            pulse_note_lost(link, now_ns);
-        }
-        link->version = PROTOCOL_VERSION;
-        return true;
-    }
     if (reply->status == REPLY_OK && link->version == 0) {
-        const bool has_lines = reply->hello.version_max >= PROTOCOL_VERSION_LINES;
-        link->version = has_lines ? PROTOCOL_VERSION_LINES : PROTOCOL_VERSION;
-        link->must_tell = has_lines; /* so that the host may answer in pieces from now on */
+        link->version = PROTOCOL_VERSION_LINES;
+        link->must_tell = true; /* so that the host may answer in pieces from now on */
     }
-    const bool is_ours = reply->op == 0 && reply->phase == GREETING_PHASE;
-    if (is_ours && link->client.greeting_count > 0)
-        link->client.greeting_count--;
-    return is_ours;
+    return reply->op == 0 && reply->phase == GREETING_PHASE && reply->status != REPLY_VERSION;
 }
 
-bool pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns)
+static bool is_for_link_alone(struct peer_link *link, const struct packet *packet)
 {
-    /* Most packets can hold no reply to a greeting, and are not read here. */
-    if (link->version != 0 && link->client.greeting_count == 0 && !link->client.has_sent_lines)
-        return false;
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
@@ -96,29 +70,27 @@ bool pulse_hear_greeting(struct peer_link *link, const struct packet *packet, ui
     if (packet_open(&reader, packet, &version) != AREG_OK)
         return false;
     for (; packet_next_reply(&reader, &reply) == AREG_OK; count++)
-        is_ours = hear(link, &reply, now_ns) && is_ours;
+        is_ours = hear(link, &reply) && is_ours;
     return is_ours && count > 0;
 }
 
-/* ---------------------------------------------------------------- time */
-
-/*
- * Version 1: declare requests lost after a timeout, unless they may still be sending. Requests posted before the
- * returned time are lost; 0: none.
- */
-static uint64_t guess_lost(struct client_end *client, uint64_t now_ns, uint64_t awaited_since_ns)
+enum areg_error pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns)
 {
-    /* All retransmitted requests have been answered, so reset the backoff. */
-    if (awaited_since_ns > client->repeated_ns + PING_NS)
-        client->repeat_count = 0;
-    const uint64_t repeat_ns = backoff_ns(repeat_backoff, client->repeat_count);
-    if (now_ns < u64_max(awaited_since_ns, client->left_ns) + repeat_ns)
-        return 0;
-    const uint64_t lost_ns = now_ns - repeat_ns + 1;
-    client->repeated_ns = now_ns;
-    client->repeat_count++;
-    return lost_ns;
+    struct client_end *client = &link->client;
+    const enum areg_error error = host_release_screen(&client->release, packet);
+    if (error == AREG_EVERSION)
+        outgoing_drop(link);
+    client->has_dropped |= error == AREG_ENOTFOUND;
+    if (error)
+        return error;
+    if (client->has_dropped && client->release == HOST_RELEASE_SUPPORTED) {
+        client->has_dropped = false;
+        pulse_note_lost(link, now_ns);
+    }
+    return is_for_link_alone(link, packet) ? AREG_ENOTFOUND : AREG_OK;
 }
+
+/* ---------------------------------------------------------------- time */
 
 static void ping(struct peer_link *link, uint64_t now_ns)
 {
@@ -164,7 +136,5 @@ enum link_verdict link_tick(struct peer_link *link, uint64_t now_ns, uint64_t aw
     if (awaited_since_ns == 0)
         return LINK_FINE;
     *lost_before_ns = lost_ns;
-    if (link->version == PROTOCOL_VERSION)
-        *lost_before_ns = u64_max(lost_ns, guess_lost(client, now_ns, awaited_since_ns));
     return awaited_since_ns < *lost_before_ns ? LINK_LOST : LINK_FINE;
 }

@@ -239,7 +239,8 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
         OPTIONAL(hello.knows_watch, "`knows watch` is not a boolean"),
         OPTIONAL_CODEC(disguised_outvoted),
         OPTIONAL(hello.settings_serial, "the settings' serial is not a number"),
-        OPTIONAL(hello.moving_percent, "`moving percent` is not a percentage", .max = 100))},
+        OPTIONAL(hello.moving_percent, "`moving percent` is not a percentage", .max = 100),
+        OPTIONAL(hello.level, "the level is not a 32-bit number"))},
     [MESSAGE_GET_TAG] = {.body = BODY(
         FIELD(tag.newest, "the newest tag is malformed"),
         FIELD(tag.is_full, "`is full` is not a boolean"))},

@@ -22,14 +22,14 @@ bool host_is_obstacle(const struct map *map, unsigned position, const struct clu
     host_set_add(&lost, position);
     if (asked && asked->denial)
         snprintf(why, room, "%s denies access: %s", id, denial_sentence(asked->denial));
+    else if (asked && asked->is_too_old)
+        snprintf(why, room, "%s " LEVEL_TOO_OLD_TEXT, id);
     else if (!asked || !host_is_there(asked))
         snprintf(why, room,
                  map_can_spare(map, &lost, view)
                      ? "%s does not answer: start it, or run: areg-reconfig host remove %s"
                      : "%s does not answer: start it, or run: areg-reconfig apply replace %s NEW@ADDRESS",
                  id, id);
-    else if (!asked->hello.knows_maps)
-        snprintf(why, room, HOST_NO_MAP_FORMAT, id);
     else if (asked->status.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
         snprintf(why, room, "%s does not serve: see its log, and areg-reconfig status", id);
     else if (host->incarnation ? host->incarnation != asked->hello.incarnation : asked->status.has_lost_data)

@@ -4,10 +4,6 @@
 
 #include "reconfig/health/view.h"
 
-/* Only the words "runs an older release" let a script tell this refusal from others with the same exit code. */
-#define HOST_NO_MAP_FORMAT                                                                                             \
-    "%s runs an older release (before 0.2.0), which has no map: upgrade it, and keep its directory"
-
 enum { OBSTACLE_TEXT_BYTES = 256 };
 /** Whether the host at this position of the map cannot take part in a change now. `why` then names the next step. */
 bool host_is_obstacle(const struct map *map, unsigned position, const struct cluster_view *view,

@@ -8,15 +8,10 @@
 
 /* ---------------------------------------------------------------- kinds of hosts */
 
-static bool is_serving(const struct cluster_view *view, const struct host_asked *host)
+static bool is_checked(const struct cluster_view *view, const struct host_asked *host)
 {
     const struct host_findings findings = findings_of_host(view, host);
     return findings.is_member && findings.state == MEMBER_UP && host->text;
-}
-
-static bool is_checked(const struct cluster_view *view, const struct host_asked *host)
-{
-    return host->status.can_scrub && is_serving(view, host);
 }
 
 bool census_host_is(const struct cluster_view *view, const struct host_asked *host, enum census_kind kind)
@@ -26,10 +21,6 @@ bool census_host_is(const struct cluster_view *view, const struct host_asked *ho
         return is_checked(view, host);
     case CENSUS_UNCHECKED:
         return findings_of_host(view, host).is_member && !is_checked(view, host);
-    case CENSUS_ABSENT:
-        return findings_of_host(view, host).is_member && !is_serving(view, host);
-    case CENSUS_WITHOUT_SCRUB:
-        return !host->status.can_scrub && is_serving(view, host);
     case CENSUS_CATCHING_UP:
         return findings_lack(view, host).is_catching_up;
     case CENSUS_BEHIND:

@@ -27,10 +27,8 @@ bool census_scrub_age(const struct cluster_view *view, uint64_t *age_s);
 
 /** Kinds of members. A host may be of several. */
 enum census_kind {
-    CENSUS_CHECKED,       /* it serves, and scrubs its data */
-    CENSUS_UNCHECKED,     /* one of the next two */
-    CENSUS_ABSENT,        /* it does not serve */
-    CENSUS_WITHOUT_SCRUB, /* it serves, but its release cannot scrub */
+    CENSUS_CHECKED,   /* it serves, and scrubs its data */
+    CENSUS_UNCHECKED, /* it does not serve */
     CENSUS_CATCHING_UP,
     CENSUS_BEHIND, /* it misses fragments that do not count yet */
     CENSUS_SCRUBBING,

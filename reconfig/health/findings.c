@@ -95,7 +95,9 @@ static void add_findings(struct host_findings *findings, const struct shard *sha
 struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host)
 {
     struct host_findings findings = {.state = host->is_up ? MEMBER_UP : MEMBER_DOWN};
-    if (host->is_up && host->membership_count == 0 && !host_is_there(host))
+    if (host->is_too_old)
+        findings.state = MEMBER_TOO_OLD;
+    else if (host->is_up && host->membership_count == 0 && !host_is_there(host))
         findings.state = MEMBER_STRANGER;
     for (const struct shard *shard = NULL; (shard = shards_next_of(&view->shards, shard, host));) {
         if (shard->has_current)

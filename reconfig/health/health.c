@@ -221,8 +221,7 @@ static struct config_health judge_receivers(const struct evidence *evidence, con
     for (unsigned i = 0; i < shard->pending.member_count; i++) {
         const struct host_asked *host = find_serving(evidence, &shard->pending, i);
         const int before = config_member_index(&shard->current, &shard->pending.members[i].id);
-        if (host && host->status.shares_fragments &&
-            (shard->pending.kind >= POOL_TRANSACTIONAL || host->status.free_bytes.value >= RECORD_BYTES) &&
+        if (host && (shard->pending.kind >= POOL_TRANSACTIONAL || host->status.free_bytes.value >= RECORD_BYTES) &&
             before >= 0 && find_serving(evidence, &shard->current, (unsigned)before) &&
             code_same_fragment(shard->current.code, (unsigned)before, shard->pending.code, i))
             voters_remove(&members.full, i);

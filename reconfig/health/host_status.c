@@ -18,16 +18,13 @@ struct decoding {
     struct json_field limited_by;
     struct json_field security;
     struct json_field key;
-    struct status_number file_bytes;
-    bool is_full;
 };
 
 enum row_kind {
-    ROW_NUMBER,  /* struct status_number */
-    ROW_EQUALS,  /* bool: the figure is `word` */
-    ROW_PRESENT, /* bool: the host reports the figure */
-    ROW_TEXT,    /* struct json_field */
-    ROW_LIST,    /* struct json_field, of an array or an object */
+    ROW_NUMBER, /* struct status_number */
+    ROW_EQUALS, /* bool: the figure is `word` */
+    ROW_TEXT,   /* struct json_field */
+    ROW_LIST,   /* struct json_field, of an array or an object */
 };
 
 struct row {
@@ -41,13 +38,6 @@ struct row {
 
 static const struct row ROWS[] = {
     {FIGURE_VERSION, ROW_TEXT, AT(status.version), NULL},
-    {FIGURE_CAN_DECIDE, ROW_EQUALS, AT(status.can_decide), "true"},
-    {FIGURE_CAN_COMPACT, ROW_EQUALS, AT(status.can_compact), "true"},
-    {FIGURE_HANDOFF_BYTES, ROW_PRESENT, AT(status.can_hand_off), NULL},
-    {FIGURE_REPAIR_SHARDS, ROW_PRESENT, AT(status.can_scrub), NULL},
-    {FIGURE_HISTORY_MAX, ROW_PRESENT, AT(status.keeps_history), NULL},
-    {FIGURE_INDEX_BYTES, ROW_PRESENT, AT(status.shares_fragments), NULL},
-
     {FIGURE_GENESIS, ROW_TEXT, AT(genesis), NULL},
     {FIGURE_UPTIME_S, ROW_NUMBER, AT(status.uptime_s), NULL},
     {FIGURE_METRICS_ADDRESS, ROW_TEXT, AT(status.metrics_address), NULL},
@@ -67,13 +57,10 @@ static const struct row ROWS[] = {
     {FIGURE_HANDOFF_BYTES, ROW_NUMBER, AT(status.handoff_bytes), NULL},
     {FIGURE_INDEX_BYTES, ROW_NUMBER, AT(status.index_bytes), NULL},
     {FIGURE_USED_BYTES, ROW_NUMBER, AT(status.used_bytes), NULL},
-    {FIGURE_FILE_BYTES, ROW_NUMBER, AT(file_bytes), NULL},
     {FIGURE_QUOTA_BYTES, ROW_NUMBER, AT(status.quota_bytes), NULL},
     {FIGURE_DISK_FREE_BYTES, ROW_NUMBER, AT(status.disk_free_bytes), NULL},
     {FIGURE_FREE_BYTES, ROW_NUMBER, AT(status.free_bytes), NULL},
-    {FIGURE_IS_FULL, ROW_EQUALS, AT(is_full), "true"},
     {FIGURE_LIMITED_BY, ROW_TEXT, AT(limited_by), NULL},
-    {FIGURE_MEMBERSHIPS, ROW_NUMBER, AT(status.membership_count), NULL},
 
     {FIGURE_GETS, ROW_NUMBER, AT(status.get_count), NULL},
     {FIGURE_PUTS, ROW_NUMBER, AT(status.put_count), NULL},
@@ -127,14 +114,9 @@ static const struct row ROWS[] = {
 };
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
 
-static bool begins_with(const struct json_field *field, const char *prefix)
-{
-    return field->text_bytes >= strlen(prefix) && memcmp(field->text, prefix, strlen(prefix)) == 0;
-}
-
 static bool equals(const struct json_field *field, const char *word)
 {
-    return field->text_bytes == strlen(word) && begins_with(field, word);
+    return field->text_bytes == strlen(word) && memcmp(field->text, word, field->text_bytes) == 0;
 }
 
 static void fill_row(struct decoding *decoding, const struct row *row, const struct json_field *field)
@@ -148,9 +130,6 @@ static void fill_row(struct decoding *decoding, const struct row *row, const str
         break;
     case ROW_EQUALS:
         *(bool *)member = equals(field, row->word);
-        break;
-    case ROW_PRESENT:
-        *(bool *)member = true;
         break;
     case ROW_TEXT:
     case ROW_LIST:
@@ -195,25 +174,6 @@ static void fill_rows(struct decoding *decoding, const struct json_field *field)
 
 /* ---------------------------------------------------------------- what follows from the figures */
 
-static uint64_t excess(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
-/* Release 0.0.1 does not report its reserve, which shows only when it is full. */
-static struct status_number estimate_free_bytes(const struct decoding *decoding)
-{
-    const struct host_status *status = &decoding->status;
-    const uint64_t used_bytes = status->used_bytes.value;
-    const uint64_t quota_bytes = status->quota_bytes.value;
-    if (!status->disk_free_bytes.is_known)
-        return (struct status_number){0};
-    uint64_t free_bytes = status->disk_free_bytes.value + excess(decoding->file_bytes.value, used_bytes);
-    if (quota_bytes > 0 && excess(quota_bytes, used_bytes) < free_bytes)
-        free_bytes = excess(quota_bytes, used_bytes);
-    return (struct status_number){.is_known = true, .value = decoding->is_full ? 0 : free_bytes};
-}
-
 static enum space_limit space_limit_of(const struct json_field *word)
 {
     if (equals(word, "disk"))
@@ -226,7 +186,7 @@ static enum space_limit space_limit_of(const struct json_field *word)
 static enum host_security security_of(const struct json_field *word)
 {
     if (!word->text)
-        return SECURITY_OLDER;
+        return SECURITY_UNKNOWN;
     if (equals(word, "off"))
         return SECURITY_OFF;
     return equals(word, "closed") ? SECURITY_CLOSED : SECURITY_OPEN;
@@ -238,11 +198,6 @@ static void derive(struct decoding *decoding)
     char digest[2 * sizeof status->genesis.bytes + 1];
     char key[PUBLIC_KEY_TEXT_BYTES];
 
-    /* No figure shows these capabilities of 0.2.0. */
-    const bool is_early = begins_with(&status->version, "0.0.") || begins_with(&status->version, "0.1.");
-    status->can_rescue = !is_early;
-    status->shows_every_move = !is_early;
-
     /* Later releases may have more causes for a fence. */
     status->is_waiting = equals(&decoding->fence, "waiting");
     status->is_fenced = decoding->fence.text && !status->is_waiting && !equals(&decoding->fence, "none");
@@ -250,8 +205,6 @@ static void derive(struct decoding *decoding)
 
     status->has_genesis = status_copy_text(&decoding->genesis, digest, sizeof digest) &&
                           hex_parse(digest, status->genesis.bytes, sizeof status->genesis.bytes);
-    if (!status->free_bytes.is_known)
-        status->free_bytes = estimate_free_bytes(decoding);
     status->space_limit = space_limit_of(&decoding->limited_by);
     status->security.state = security_of(&decoding->security);
     status->security.has_key =

@@ -1,8 +1,6 @@
 /*
- * The status of a host of any release, decoded once from its JSON (core/cluster/figures.h).
- *
- * Only the decoder knows what an earlier release lacks. All others ask for a capability, such as `can_rescue`, or
- * whether a number is known. A figure of the wrong type counts as missing.
+ * The status of a host, decoded once from its JSON (core/cluster/figures.h). A figure of the wrong type counts as
+ * missing. What a host can do is not in here: ask core/level.h about the level in its HELLO.
  */
 #ifndef RECONFIG_HEALTH_HOST_STATUS_H
 #define RECONFIG_HEALTH_HOST_STATUS_H
@@ -22,7 +20,6 @@ enum space_limit { SPACE_LIMIT_UNKNOWN, SPACE_LIMIT_DISK, SPACE_LIMIT_QUOTA, SPA
 
 enum host_security {
     SECURITY_UNKNOWN, /* no answer, or another host's */
-    SECURITY_OLDER,   /* its release has no keys */
     SECURITY_OFF,     /* it has no key */
     SECURITY_OPEN,    /* it has a key, and also serves open connections */
     SECURITY_CLOSED,
@@ -34,16 +31,6 @@ enum host_security {
  */
 struct host_status {
     struct json_field version;
-    /* What its release can do. */
-    bool can_decide;       /* serve decided pools */
-    bool can_compact;      /* serve transactional pools */
-    bool can_hand_off;     /* serve the code ec */
-    bool can_rescue;       /* take part in a rescue, and answer MESSAGE_LIST_LOST */
-    bool can_scrub;        /* scrub and repair, and answer MESSAGE_SCRUB */
-    bool keeps_history;    /* answer MESSAGE_READ_HISTORY */
-    bool shares_fragments; /* store one copy of a large fragment for both configurations of a change */
-    bool shows_every_move; /* the progress of a transfer advances with each register */
-
     bool has_genesis;
     struct config_id genesis; /* the digest of its cluster file */
     struct status_number uptime_s;
@@ -68,9 +55,8 @@ struct host_status {
     struct status_number used_bytes;
     struct status_number quota_bytes; /* 0: none */
     struct status_number disk_free_bytes;
-    struct status_number free_bytes; /* that areg may still use; an estimate for release 0.0.1 */
+    struct status_number free_bytes; /* that areg may still use */
     enum space_limit space_limit;
-    struct status_number membership_count;
 
     /* Since its start. */
     struct status_number get_count;

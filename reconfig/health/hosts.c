@@ -161,7 +161,7 @@ static void note_silence(struct inquiry *inquiry, const struct host_asked *hosts
 {
     bool is_wasted = false;
     for (const struct host_asked *host = hosts; host < hosts + host_count; host++) {
-        if (host->is_up || host->denial) {
+        if (host->is_up || host->denial || host->is_too_old) {
             inquiry_note_heard(inquiry, host->address);
         } else if (host->wait != DIRECT_OPTIONAL) {
             inquiry_note_silent(inquiry, host->address);
@@ -181,6 +181,7 @@ enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, uns
         memmove(hosts[i].address, address, strlen(address) + 1);
         const bool is_skipped = is_hurried && inquiry_was_silent(inquiry, hosts[i].address);
         hosts[i].is_hurried = is_hurried;
+        hosts[i].is_too_old = false;
         direct_add_host(&direct, hosts[i].address, is_skipped ? DIRECT_NEVER : hosts[i].wait);
         direct_add(&direct, i, &(struct request){.kind = MESSAGE_HELLO}, NULL);
     }
@@ -189,7 +190,9 @@ enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, uns
         hosts[i].denial = direct.hosts[i].denial;
     for (unsigned i = 0; i < direct.request_count; i++) {
         const struct direct_request *asked = &direct.requests[i];
-        if (asked->error == AREG_EVERSION && asked->context == &hosts[asked->host].request)
+        if (direct_is_too_old(asked))
+            hosts[asked->host].is_too_old = true;
+        else if (asked->error == AREG_EVERSION && asked->context == &hosts[asked->host].request)
             hear_request(&hosts[asked->host], &asked->reply, port_now_ns(inquiry->port));
     }
     direct_fini(&direct);
@@ -345,6 +348,8 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
 {
     const struct member *member = &config->members[member_index];
+    if (host && host->is_too_old)
+        return MEMBER_TOO_OLD;
     if (!host || !host->is_up)
         return host && host->denial ? MEMBER_DENIED : MEMBER_DOWN;
     if (!host_id_equal(&member->id, &host->hello.host))

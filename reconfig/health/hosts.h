@@ -41,6 +41,7 @@ struct host_asked {
     const char *new_address; /* by view_ask(), lent by the engine: it runs there, and a configuration has another one */
     enum denial denial;      /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof;
+    bool is_too_old;          /* a host runs there, whose release we do not talk to; so it is not up */
     bool is_up;               /* the host answered HELLO */
     struct hello_reply hello; /* on a sealed connection, with the id of `proof` */
     uint32_t round_trip_us;

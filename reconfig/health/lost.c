@@ -57,7 +57,7 @@ enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, s
     struct direct direct = {.port = inquiry->port};
     for (unsigned i = 0; i < shard->pending.member_count; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->pending.members[i].id);
-        if (member_state(&shard->pending, i, host) != MEMBER_UP || (host->text && !host->status.can_rescue))
+        if (member_state(&shard->pending, i, host) != MEMBER_UP)
             continue;
         direct_add_host(&direct, host->address, DIRECT_USUAL);
         direct_add(&direct, direct.host_count - 1, &request, NULL);

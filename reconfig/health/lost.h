@@ -22,7 +22,7 @@ struct lost_keys {
 
 /**
  * Add the keys of a shard with a pending change, and set its `has_lost`. `hosts` has the status of its members.
- * Only admins get keys, and only from hosts since 0.2.0. Hosts that do not answer are no error.
+ * Only admins get keys. Hosts that do not answer are no error.
  */
 enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, struct shard *shard,
                               const struct host_asked *hosts, unsigned host_count) MUST_USE;

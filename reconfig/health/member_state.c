@@ -1,6 +1,8 @@
 #include "reconfig/health/member_state.h"
 
-/* A host that runs is never gone. With STANDING_DOWN, a key, a cluster file or its disk is at fault. */
+#include "core/level.h"
+
+/* A host that runs is never gone. With STANDING_DOWN, a key, a cluster file, its release or its disk is at fault. */
 static const struct member_state_row ROWS[] = {
     [MEMBER_UNASKED] = {"down", "down", STANDING_GONE, PROBLEM_DOWN, true},
     [MEMBER_UP] = {"up", "up", STANDING_SERVES, PROBLEM_COUNT, true},
@@ -16,7 +18,7 @@ static const struct member_state_row ROWS[] = {
     [MEMBER_FENCED] = {"silent", "not serving: fenced", STANDING_FENCED, PROBLEM_FENCED, false},
     [MEMBER_FOREIGN] = {"silent", "not serving: started from another cluster file (genesis)", STANDING_DOWN,
                         PROBLEM_OTHER_CLUSTER, false},
-    [MEMBER_MAPLESS] = {"up", "up", STANDING_SERVES, PROBLEM_COUNT, true},
+    [MEMBER_TOO_OLD] = {"silent", LEVEL_TOO_OLD_TEXT, STANDING_DOWN, PROBLEM_DOWN, true},
 };
 
 const struct member_state_row *member_state_row(enum member_state state)

@@ -16,7 +16,7 @@ enum member_state {
     MEMBER_WAITING,  /* running, but it has only just started, and waits for other members */
     MEMBER_FENCED,   /* running, but its data directory went back in time, or is damaged */
     MEMBER_FOREIGN,  /* running, but started from another cluster file */
-    MEMBER_MAPLESS,  /* running a release before 0.2.0; only the rebalancer cannot work with that */
+    MEMBER_TOO_OLD,  /* running a release that this one does not talk to (core/level.h) */
 };
 
 /** What a member is to a recovery (reconfig/plan/remedy.h). */

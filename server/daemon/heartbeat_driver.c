@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/os/clock.h"
+#include "net/link/host_release.h"
 #include "net/socket/dealers.h"
 
 #include <inttypes.h>
@@ -19,6 +20,8 @@ struct connection {
     struct contact *contact; /* NULL: unused */
     bool is_missed;          /* the log has named it */
     const char *obstacle;    /* as last logged */
+    enum host_release release;
+    bool is_logged_as_old;
 };
 
 struct heartbeat_driver {
@@ -134,13 +137,17 @@ static void follow_contacts(struct heartbeat_driver *driver)
     }
 }
 
-static void take_packet(struct heartbeat_driver *driver, struct contact *contact, struct packet *packet)
+/* A host that is too old counts as silent. */
+static void take_packet(struct heartbeat_driver *driver, struct connection *connection, struct packet *packet)
 {
+    struct contact *contact = connection->contact;
     struct packet_reader reader;
     struct reply reply;
     struct request note;
     uint32_t version;
-    const bool is_readable = contact && contact->is_up && packet_open(&reader, packet, &version) == AREG_OK;
+    const bool is_readable = contact && contact->is_up &&
+                             host_release_screen(&connection->release, packet) == AREG_OK &&
+                             packet_open(&reader, packet, &version) == AREG_OK;
     while (is_readable && packet_next_reply(&reader, &reply) == AREG_OK)
         if (heartbeat_receive(driver->host->heartbeat, clock_now_ns(), contact, &reply, &note))
             work_queue_offer_note(driver->jobs, &note);
@@ -155,9 +162,10 @@ static void receive(struct heartbeat_driver *driver)
     bool is_up;
     /* Bounded, so that a host that floods this one cannot keep the thread from its other work. */
     for (unsigned i = 0; i < DEALER_COUNT_MAX && dealers_receive(driver->dealers, &index, &packet); i++)
-        take_packet(driver, driver->connections[index].contact, &packet);
+        take_packet(driver, &driver->connections[index], &packet);
     while (dealers_next_change(driver->dealers, &index, &is_up)) {
         const struct proof proof = is_up ? dealers_proof(driver->dealers, index) : (struct proof){0};
+        driver->connections[index].release = HOST_RELEASE_UNKNOWN;
         heartbeat_note_connection(driver->connections[index].contact, is_up ? &proof : NULL);
     }
     while (dealers_next_refusal(driver->dealers, &index, &denial))
@@ -169,14 +177,18 @@ static void send_beats(struct heartbeat_driver *driver, uint64_t now_ns)
     struct beat beat;
     struct packet packet;
     while (heartbeat_next_beat(driver->host->heartbeat, now_ns, &beat)) {
+        const enum host_release release = driver->connections[beat.contact->connection - 1].release;
+        const struct request query = host_release_query();
         unsigned added_count = 0;
         if (beat.request_count == 0)
             dealers_renew(driver->dealers, beat.contact->connection - 1);
-        while (added_count < beat.request_count &&
+        while (release != HOST_RELEASE_TOO_OLD && added_count < beat.request_count &&
                packet_add_request(driver->writer, &beat.requests[added_count]) == AREG_OK)
             added_count++;
         if (added_count == 0)
             continue;
+        if (release == HOST_RELEASE_UNKNOWN)
+            (void)!packet_add_request(driver->writer, &query); /* or else the next beat asks */
         packet_take(driver->writer, &packet);
         dealers_send(driver->dealers, beat.contact->connection - 1, &packet);
     }
@@ -184,13 +196,25 @@ static void send_beats(struct heartbeat_driver *driver, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- the log */
 
+/** Once, also if the connection is renewed in between. */
+static void log_release(struct heartbeat_driver *driver, struct connection *connection)
+{
+    const struct contact *contact = connection->contact;
+    if (connection->release == HOST_RELEASE_TOO_OLD && !connection->is_logged_as_old)
+        log_write(driver->host->log, LOG_WARN, "%s at %s " LEVEL_TOO_OLD_TEXT "; until then it counts as down",
+                  contact->id.text[0] ? contact->id.text : "the host", address_of(driver, contact));
+    if (connection->release != HOST_RELEASE_UNKNOWN)
+        connection->is_logged_as_old = connection->release == HOST_RELEASE_TOO_OLD;
+}
+
 static void log_contact(struct heartbeat_driver *driver, struct connection *connection, uint64_t now_ns)
 {
     struct host *host = driver->host;
     const struct contact *contact = connection->contact;
     const bool is_missed = contact->fence.is_member && contact->unheard_ns != 0 &&
                            now_ns - contact->unheard_ns >= UNHEARD_S * UINT64_C(1000000000);
-    if (is_missed && !connection->is_missed)
+    log_release(driver, connection);
+    if (is_missed && !connection->is_missed && !connection->is_logged_as_old)
         log_write(host->log, LOG_WARN,
                   "%s at %s has not answered for %d s: it is down, or cannot be reached from here. For what that "
                   "means, run: areg-reconfig status",

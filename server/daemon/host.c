@@ -699,14 +699,6 @@ void host_fail(const struct host *host, const char *doing, enum areg_error error
     _exit(1);
 }
 
-struct hello_reply host_hello(const struct host *host)
-{
-    return (struct hello_reply){.host = host->id,
-                                .incarnation = host->incarnation,
-                                .version_min = PROTOCOL_VERSION,
-                                .version_max = PROTOCOL_VERSION};
-}
-
 struct slice host_encode_cluster(const struct host *host)
 {
     struct buffer *room = host->cluster->host_count > 0 ? buffer_create(CLUSTER_ENCODED_BYTES_MAX) : NULL;

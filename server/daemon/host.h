@@ -115,8 +115,6 @@ static inline bool host_is_fenced(const struct host *host)
     return state == FENCE_WENT_BACK || state == FENCE_DAMAGED;
 }
 
-/** The body of a HELLO that does not come from the replica. */
-struct hello_reply host_hello(const struct host *host);
 /** The cluster map, counted; empty for a damaged host that had it only in its store, and without memory. */
 struct slice host_encode_cluster(const struct host *host);
 

@@ -345,7 +345,7 @@ static void answer_damaged(struct service *service, struct peer *from, const str
 {
     struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .fence = FENCE_DAMAGED};
     if (request->kind == MESSAGE_HELLO) {
-        reply.hello = host_hello(service->host);
+        reply.hello = hello_of(service->host->id, service->host->incarnation);
         if (request->hello.wants_cluster)
             reply.payload = host_encode_cluster(service->host);
         add_reply(service, from, &reply);
@@ -426,7 +426,9 @@ static void note_malformed(struct service *service, const char *why)
 /** Tell a peer of another version which ones we speak. */
 static void answer_version(struct service *service, struct peer *from)
 {
-    const struct reply reply = {.kind = MESSAGE_HELLO, .status = REPLY_VERSION, .hello = host_hello(service->host)};
+    const struct reply reply = {.kind = MESSAGE_HELLO,
+                                .status = REPLY_VERSION,
+                                .hello = hello_of(service->host->id, service->host->incarnation)};
     service->figures.version_count++;
     add_reply(service, from, &reply);
 }
@@ -444,7 +446,7 @@ static void answer_packet(struct service *service, struct peer *from)
     while (error == AREG_OK) {
         struct request request;
         error = packet_next_request(&reader, &request);
-        if (error == AREG_OK)
+        if (error == AREG_OK && !host_release_is_query(&request))
             take_request(service, &sender, &request);
     }
     if (error != AREG_ENOTFOUND)

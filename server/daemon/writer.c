@@ -142,8 +142,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
         /* An older areg-reconfig would blame the host's id for this refusal. A version mismatch makes admins upgrade.
          */
         reply.status = REPLY_VERSION;
-        reply.hello = (struct hello_reply){host->id, host->incarnation, .version_min = PROTOCOL_VERSION,
-                                           .version_max = PROTOCOL_VERSION};
+        reply.hello = hello_of(host->id, host->incarnation);
     }
     attempt->stored_count += reply.status == REPLY_OK && is_value(request);
     answer(writer, job, &reply);

@@ -134,7 +134,7 @@ enum areg_error config_answer_prepare(const struct seat *seat, const struct requ
     return error;
 }
 
-/* The empty vote names the configuration itself. Releases before 0.2.0 answer INVALID to that, and store nothing. */
+/* The empty vote names the configuration itself. */
 static bool is_empty_vote(const struct seat *seat, const struct request *request)
 {
     struct config named;

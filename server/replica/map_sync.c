@@ -58,7 +58,7 @@ bool map_sync_hear(struct map_sync *sync, const struct map *map, uint64_t now_ns
 {
     if (reply->status != REPLY_OK)
         return false;
-    if (reply->kind == MESSAGE_HELLO && reply->hello.knows_maps && reply->fence <= FENCE_WAITING)
+    if (reply->kind == MESSAGE_HELLO && reply->fence <= FENCE_WAITING)
         compare(sync, map, now_ns, contact, reply->hello.copy_serial);
     if (reply->kind != MESSAGE_READ_MAP || reply->payload.bytes == 0)
         return false;

@@ -167,15 +167,10 @@ static enum areg_error answer_unknown(const struct membership *membership, struc
 
 static enum areg_error answer_hello(const struct replica *replica, const struct request *request, struct reply *reply)
 {
-    reply->hello = (struct hello_reply){.host = replica->host,
-                                        .incarnation = replica->incarnation,
-                                        .version_min = PROTOCOL_VERSION,
-                                        .version_max = PROTOCOL_VERSION,
-                                        .knows_maps = true,
-                                        .knows_watch = true,
-                                        .settings_serial = atomic_load(&replica->settings.serial),
-                                        .map_serial = atomic_load(&replica->map.serial),
-                                        .copy_serial = atomic_load(&replica->map.stored)->serial};
+    reply->hello = hello_of(replica->host, replica->incarnation);
+    reply->hello.settings_serial = atomic_load(&replica->settings.serial);
+    reply->hello.map_serial = atomic_load(&replica->map.serial);
+    reply->hello.copy_serial = atomic_load(&replica->map.stored)->serial;
     if (request->hello.wants_cluster)
         reply->payload = slice_ref(replica->cluster_map);
     return AREG_OK;

@@ -204,7 +204,7 @@ enum member_state shard_moves_state(const struct host_id *id, uint64_t incarnati
         return MEMBER_FENCED;
     if (incarnation != 0 && incarnation != done->hello.incarnation)
         return MEMBER_SILENT;
-    return done->hello.knows_maps ? MEMBER_UP : MEMBER_MAPLESS;
+    return MEMBER_UP;
 }
 
 /* Greet every host once for each map, or `again` and again. Returns whether every host has a state. */
@@ -271,8 +271,6 @@ static void wait_for_host(struct shard_moves *moves, unsigned position)
     if (state == MEMBER_DOWN)
         HOLD_UP(moves, "%s does not serve at %s: start it, or run: %s", id, address,
                 advise_on_loss(moves->map, position, advice));
-    else if (state == MEMBER_MAPLESS)
-        HOLD_UP(moves, "%s runs a release before 0.2.0: upgrade it", id);
     else if (state == MEMBER_SILENT)
         HOLD_UP(moves, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s@%s", id, id, address);
     else if (state == MEMBER_FENCED)
@@ -393,7 +391,6 @@ static bool has_sources(const struct shard_moves *moves, const struct shard_work
 {
     struct voters sources = voters_minus(voters_all(work->code.n), voters_union(work->in_map, work->renewed));
     sources = voters_union(sources, members_that_are(moves, work, work->renewed, MEMBER_SILENT));
-    sources = voters_union(sources, members_that_are(moves, work, work->in_map, MEMBER_MAPLESS));
     sources = voters_union(sources, members_that_are(moves, work, work->in_map, MEMBER_UP));
     return code_is_quorum(work->code, QUORUM_WRITE, sources);
 }

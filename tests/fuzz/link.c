@@ -162,8 +162,7 @@ static struct request put_request(struct world *world, struct slice payload)
 static bool write_message(struct world *world, struct packet_writer *writer, struct slice payload)
 {
     const struct request greeting = {.kind = MESSAGE_HELLO, .op = ++world->op};
-    const struct reply welcome = {
-        .kind = MESSAGE_HELLO, .op = world->op, .hello = {{"s1"}, 1, PROTOCOL_VERSION, PROTOCOL_VERSION_LINES}};
+    const struct reply welcome = {.kind = MESSAGE_HELLO, .op = world->op, .hello = hello_of((struct host_id){"s1"}, 1)};
     const struct request request = payload.bytes ? put_request(world, payload) : greeting;
     const struct reply reply = payload.bytes ? data_reply(world, payload) : welcome;
     return (world->room ? packet_add_request(writer, &request) : packet_add_reply(writer, &reply)) == AREG_OK;

@@ -13,7 +13,7 @@
 enum {
     SCAN_BATCH_COUNT = 64,
     SCAN_BATCH_BYTES = 16 << 20,
-    UNKNOWN_VALUE_BYTES = 1 << 20, /* Hosts before release 0.2.0 list no sizes. */
+    UNKNOWN_VALUE_BYTES = 1 << 20, /* A page shows no size for the value of a locked key. */
 };
 
 struct scan {

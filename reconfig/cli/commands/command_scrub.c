@@ -72,7 +72,7 @@ static void print_runs_json(struct json_writer *json, const struct scrubbing *sc
 {
     static const char *const outcomes[] = {
         [SCRUB_ASKING] = "not_begun", [SCRUB_RUNNING] = "running",         [SCRUB_FINISHED] = "finished",
-        [SCRUB_STALLED] = "stalled",  [SCRUB_NOT_SERVING] = "not_serving", [SCRUB_UNSUPPORTED] = "unsupported",
+        [SCRUB_STALLED] = "stalled",  [SCRUB_NOT_SERVING] = "not_serving", [SCRUB_TOO_OLD] = "unsupported",
         [SCRUB_DENIED] = "denied",
     };
     json_begin_array(json, "hosts");
@@ -214,7 +214,7 @@ static enum exit_code run_either(struct call *call)
 
 #define EXIT_CODES_TEXT                                                                                                \
     "Exit code: 0 the hosts have all their fragments; 10, 11 or 12 as for status, if some still lack any; 3 a host\n"  \
-    "is not a member, 4 a host does not serve or makes no progress, 7 no admin's key, 8 a host runs release 0.0.1."
+    "is not a member, 4 a host does not serve or makes no progress, 7 no admin's key, 8 a host is too old."
 
 const struct command command_scrub = {
     .name = "scrub",

@@ -38,8 +38,9 @@ struct security_row {
 static void fill_row(const struct host_asked *host, struct security_row *row)
 {
     static const char *const states[] = {
-        [SECURITY_UNKNOWN] = "down",  [SECURITY_OLDER] = "no key: it runs release 0.0.1",
-        [SECURITY_OFF] = "no key",    [SECURITY_OPEN] = "has a key, not closed",
+        [SECURITY_UNKNOWN] = "down",
+        [SECURITY_OFF] = "no key",
+        [SECURITY_OPEN] = "has a key, not closed",
         [SECURITY_CLOSED] = "closed",
     };
     const enum host_security security = host_security(host);
@@ -51,6 +52,8 @@ static void fill_row(const struct host_asked *host, struct security_row *row)
         snprintf(row->open, sizeof row->open, "%" PRIu64, host->status.security.open_count.value);
     if (security == SECURITY_UNKNOWN && host->denial)
         snprintf(row->state, sizeof row->state, "denied: %s", denial_sentence(host->denial));
+    else if (host->is_too_old)
+        snprintf(row->state, sizeof row->state, LEVEL_TOO_OLD_TEXT);
     else if (security == SECURITY_UNKNOWN && host->is_up)
         snprintf(row->state, sizeof row->state, "no status from this host");
     else
@@ -114,7 +117,8 @@ static void print_json(const struct cluster_view *view, struct callers callers)
     for (unsigned i = 0; i < view->host_count; i++) {
         json_begin_object(&json, NULL);
         json_string(&json, "id", view->hosts[i].id.text);
-        json_string(&json, "state", host_security_name(host_security(&view->hosts[i])));
+        json_string(&json, "state",
+                    view->hosts[i].is_too_old ? "older_release" : host_security_name(host_security(&view->hosts[i])));
         json_end_object(&json);
     }
     json_end_array(&json);

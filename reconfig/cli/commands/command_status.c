@@ -169,15 +169,6 @@ static void print_hosts(FILE *to, const struct admin *admin, const struct cluste
                 hidden_count == 1 ? " is" : "s are");
 }
 
-static void print_hosts_without_map(const struct cluster_view *view)
-{
-    unsigned count = 0;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_is_there(host) && !host->hello.knows_maps)
-            printf("%s %s", count++ ? "" : "hosts with a release before 0.2.0:", host->id.text);
-    fputs(count > 0 ? "\n" : "", stdout);
-}
-
 static void print_stuck_intent(FILE *to, const struct cluster_view *view)
 {
     char text[STUCK_TEXT_BYTES];
@@ -218,7 +209,6 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     if (is_half_restored)
         open_restore_print(to, restore);
     bool has_command = hinted_close(&hinted);
-    print_hosts_without_map(view);
     print_late_expiry(status->late_host);
     census_print(stdout, view, &status->census, call->flags.verbose);
     census_print_scrubs(stdout, view);
@@ -252,7 +242,7 @@ static void print_facts_json(struct json_writer *json, const struct cluster_view
     json_end_array(json);
     json_bool(json, "fenced", findings->state == MEMBER_FENCED);
     json_bool(json, "waiting", findings->state == MEMBER_WAITING);
-    if (host->status.can_scrub)
+    if (host->status.repair.shards.text)
         lack_print_json(json, "lacks", findings_lack(view, host));
     else
         json_null(json, "lacks");

@@ -197,7 +197,7 @@ const struct command command_top = {
             "Gets and puts are the requests that a host has served, in all pools: each operation of a client goes to\n"
             "several hosts. Latencies are measured inside the host, without the network; wide terminals show more of\n"
             "them. K, M and G of bytes are powers of 1024. A dash stands for a figure that is unknown: the host is\n"
-            "down, has just restarted, had no such request, or is older than 0.2.0.\n\n"
+            "down, has just restarted, or had no such request.\n\n"
             "Exit code: 0, whatever the health; 4 if no seed answers at the start. Later outages are shown.",
     .examples = "  areg-reconfig top\n"
                 "  areg-reconfig top --interval 10s --count 6 >load.txt\n"

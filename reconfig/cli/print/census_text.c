@@ -89,7 +89,7 @@ static bool has_lasting_damage(const struct cluster_view *view, const struct cen
 {
     for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++)
         if (key->is_damaged)
-            return !census_has_any(view, CENSUS_ABSENT);
+            return !census_has_any(view, CENSUS_UNCHECKED);
     return false;
 }
 
@@ -122,9 +122,7 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     if (names_damaged)
         fputs("  an interrupted write cannot be repaired: while the damage stays, read the key, and write it again\n",
               to);
-    print_hosts(to, view, CENSUS_ABSENT, "  not checked: ", " (not serving)\n");
-    print_hosts(to, view, CENSUS_WITHOUT_SCRUB,
-                "  not checked: ", " (release 0.0.1, which finds damage only in a read)\n");
+    print_hosts(to, view, CENSUS_UNCHECKED, "  not checked: ", " (not serving)\n");
 }
 
 void census_print_scrubs(FILE *to, const struct cluster_view *view)

@@ -318,11 +318,6 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
                     100 * host_fullness(host),
                     host_has_tombstone_pile(host) ? "drop its tombstones (see below)" : "delete values");
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
-        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
-            fprintf(to,
-                    "warning: %s has met a damaged fragment %" PRIu64
-                    " time%s since its start; values may be lost: its log names the registers\n",
-                    host->id.text, host->status.damaged_count.value, host->status.damaged_count.value == 1 ? "" : "s");
         warn_of_cuts(to, view, host);
     }
     print_handoffs(to, view);

@@ -255,6 +255,21 @@ static void print_pool_and_shards(FILE *to, const struct next_step *next, const 
         fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
 }
 
+/* Any host may be the one that has to do it. */
+static void print_growth(FILE *to, const struct cluster_view *view)
+{
+    bool can_grow = true;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        can_grow &= !host_is_there(host) || level_has(host->hello.level, FEATURE_GROWS_MAP);
+    if (view->shards.map->is_paused)
+        fputs("after: areg-reconfig resume\n", to);
+    else if (can_grow)
+        fputs("when its members and enough other hosts serve\n", to);
+    else
+        fprintf(to, "when its members and enough other hosts serve, with release %s or later\n",
+                level_release_with(FEATURE_GROWS_MAP));
+}
+
 void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
 {
     const struct shards *shards = &next->view->shards;
@@ -267,13 +282,13 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
     print_unready_pools(to, shards->map);
     print_pool_and_shards(to, next, own, is_verbose);
     const struct pool *stronger = shards_find_stronger_than_map(shards);
-    if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code))
+    if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code)) {
         fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
                 stronger->name);
-    else if (stronger)
-        fprintf(to, "  warning: the map tolerates fewer failures than pool %s; it grows by itself %s\n", stronger->name,
-                shards->map->is_paused ? "after: areg-reconfig resume"
-                                       : "when its members and enough other hosts serve, with release 0.4.0 or later");
+    } else if (stronger) {
+        fprintf(to, "  warning: the map tolerates fewer failures than pool %s; it grows by itself ", stronger->name);
+        print_growth(to, next->view);
+    }
 }
 
 /* ---------------------------------------------------------------- rebalancing and capacity */

@@ -154,11 +154,11 @@ struct search {
     struct holdings *holdings;                        /* for each shard */
 };
 
-/* An older release would drop the packet, and a fenced or waiting host would refuse it. */
+/* A fenced or waiting host would refuse the request. */
 static bool keeps_history(const struct host_asked *host, struct config_id cluster)
 {
-    return host->status.keeps_history && host_is_there(host) && !host_is_foreign(host, cluster) &&
-           !host->status.is_fenced && !host->status.is_waiting;
+    return host->text && host_is_there(host) && !host_is_foreign(host, cluster) && !host->status.is_fenced &&
+           !host->status.is_waiting;
 }
 
 /* Choose the hosts that keep history. Call search_close() in any case. */

@@ -268,7 +268,9 @@ static bool check_access(const struct host_asked *host, const struct allow_list 
     const bool has_key = host_is_proved(host) && host_key(host, &key);
     const bool is_unlisted = list && list->closing.is_closed && !allow_has_host(list, &host->id, has_key ? &key : NULL);
     problems->lacks_key |= is_unlisted || host->denial == DENIAL_HOST_UNTRUSTED;
-    if (host->denial == DENIAL_HOST_OPEN)
+    if (host->is_too_old)
+        problems_check_releases(problems, host, 1);
+    else if (host->denial == DENIAL_HOST_OPEN)
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s has no key: make one with areg-reconfig keygen %s, list it with allow add --role host, and "
                      "start the host with security.secret",
@@ -309,8 +311,6 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
     if (!host->is_up)
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: start it there, with --join", id,
                      host->address);
-    else if (!host->hello.knows_maps)
-        problems_add(problems, EXIT_CODE_REFUSED, HOST_NO_MAP_FORMAT, id);
     else if (host->status.is_fenced)
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: start it with an empty directory, and repeat the command",
@@ -355,36 +355,11 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     return false;
 }
 
-/* Decided pools need a release that supports them on every new member, and at the switch on every old one. A leaving
- * member that is down is no obstacle: should it return with an older release, it is left without a quorum. */
-static bool check_release(const struct plan *plan, const struct host_asked *host, struct problems *problems)
+void problems_check_releases(struct problems *problems, const struct host_asked *hosts, unsigned host_count)
 {
-    const bool is_needed = (plan->wanted.kind >= POOL_DECIDED && config_member_index(&plan->wanted, &host->id) >= 0) ||
-                           (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
-    const bool is_transactional = plan->wanted.kind >= POOL_TRANSACTIONAL;
-    const char *kind = pool_kind_name(pool_kind_of_registers(plan->wanted.kind));
-    if (!is_needed || !host_is_there(host) || (is_transactional ? host->status.can_compact : host->status.can_decide))
-        return true;
-    if (host->text)
-        problems_add(problems, EXIT_CODE_REFUSED,
-                     "%s runs an older release (before %s), which cannot serve a %s pool: upgrade it first",
-                     host->id.text, is_transactional ? "0.2.0" : "0.1.0", kind);
-    else
-        problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s did not report whether it can serve a %s pool: try again",
-                     host->id.text, kind);
-    return false;
-}
-
-void problems_check_ec(struct problems *problems, const struct host_asked *host)
-{
-    if (host->text && !host->status.can_hand_off)
-        problems_add(problems, EXIT_CODE_REFUSED,
-                     "%s runs an older release (before 0.3.0), which does not know the code ec: upgrade it first",
-                     host->id.text);
-    else if (!host->text)
-        problems_add(problems, EXIT_CODE_UNAVAILABLE,
-                     "%s did not report whether it knows the code ec: start it, remove it, or use --force",
-                     host->id.text);
+    for (const struct host_asked *host = hosts; host < hosts + host_count; host++)
+        if (host->is_too_old)
+            problems_add(problems, EXIT_CODE_VERSION, "%s " LEVEL_TOO_OLD_TEXT, host->id.text);
 }
 
 /* An estimate of what the shard's tombstones take on each member. */
@@ -419,12 +394,11 @@ static bool tombstones_can_drop(const struct proposal *proposal, const struct ho
 
 /*
  * Until the last step, every member holds its registers of both configurations. A member that keeps its fragments
- * shares the large ones, and so needs only a second copy of its index. Releases before 0.2.0 report no size of the
- * index, and copy all fragments.
+ * shares the large ones, and so needs only a second copy of its index.
  */
 static void check_room(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
-    const bool can_share = host->status.shares_fragments && host->membership_count > 0;
+    const bool can_share = host->membership_count > 0;
     double needed_bytes = 0;
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const struct plan *plan = &proposal->plans[i];
@@ -444,22 +418,6 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
                  "%s has %s of free space, but needs about %s; delete values, or raise its quota "
                  "(with --force, the change waits for that space)",
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
-}
-
-/* A host before 0.2.0 would refuse to join at its limit, perhaps after the change is made in some shards. */
-static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
-{
-    enum { COUNT_MAX = 4096 };
-    uint64_t count = host->status.membership_count.value;
-    if (host->hello.knows_maps || !host->status.membership_count.is_known)
-        return;
-    for (unsigned i = 0; i < proposal->plan_count; i++)
-        count += config_member_index(&proposal->plans[i].wanted, &host->id) >= 0;
-    if (count > COUNT_MAX)
-        problems_add(problems, EXIT_CODE_UNAVAILABLE,
-                     "%s would be a member of more than %d configurations, counting retired ones: restart it, which "
-                     "drops those",
-                     host->id.text, COUNT_MAX);
 }
 
 /* Members without their data answer greetings, so the change would be decided, and then never finish. Those that are
@@ -539,18 +497,7 @@ static void check_host(const struct proposal *proposal, const struct host_asked 
             return;
         if (position >= 0 && !check_member(&proposal->plans[i], (unsigned)position, host, problems))
             return;
-        if (!check_release(&proposal->plans[i], host, problems))
-            return;
-        if (code_hands_off(proposal->plans[i].wanted.code) && host->text && !host->status.can_hand_off) {
-            problems_check_ec(problems, host);
-            return;
-        }
-        if (position >= 0 && proposal->is_rescue && host->text && !host->status.can_rescue) {
-            problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, host->id.text);
-            return;
-        }
     }
-    check_memberships(proposal, host, problems);
 }
 
 /* A host that replaces itself at another address keeps its fragments, unless it has answered without them. */

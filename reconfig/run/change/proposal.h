@@ -71,15 +71,12 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
 /** Check a host that is to enter the map, or to be rebuilt. `list` is the hosts' allow-list, or NULL. */
 void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,
                              struct config_id cluster);
-/** Check that a host has reported that it knows the code ec. */
-void problems_check_ec(struct problems *problems, const struct host_asked *host);
+/** Check that none of these hosts runs a release that is too old. Any host may have to carry out the map. */
+void problems_check_releases(struct problems *problems, const struct host_asked *hosts, unsigned host_count);
 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \
     "give its address or name in the network"
-/* Scripts recognize it like HOST_NO_MAP_FORMAT. */
-#define PROPOSAL_OLDER_FORMAT                                                                                          \
-    "%s runs an older release (before 0.2.0), which has no rescue: upgrade it, and keep its directory"
 
 /** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */
 enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,

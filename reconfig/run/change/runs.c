@@ -295,26 +295,6 @@ static bool are_held_up(const struct workers *workers, struct stall *stall)
     return true;
 }
 
-/*
- * Workers of older releases report only after a page of registers, which can take long. So they count as moving while
- * they have a rate limit, or the number of registers on the new members changes.
- */
-static bool may_older_move(struct run *run, const struct workers *workers, const struct host_asked *hosts,
-                           unsigned host_count)
-{
-    const uint64_t before_count = run->stored_count;
-    bool has_older = false;
-    bool is_throttled = false;
-    run->stored_count = 0;
-    for (unsigned i = 0; i < workers->count; i++) {
-        const struct host_asked *host = hosts_find(hosts, host_count, &workers->hosts[i].id);
-        run->stored_count += host->status.register_count.value;
-        has_older |= voters_has(workers_busy(workers), i) && host->text && !host->status.shows_every_move;
-        is_throttled |= workers->hosts[i].transfer.bytes_per_s > 0;
-    }
-    return has_older && (is_throttled || run->stored_count != before_count);
-}
-
 /* Whether any of `members` fails to reach a quorum within REACH_NS. */
 static bool are_cut_off(const struct runs *runs, struct shard *shard, struct voters members, struct stall *stall)
 {
@@ -353,8 +333,7 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
     const bool has_cause = lacks_quorum(&shard, hosts, host_count, stall) || are_held_up(&workers, stall);
     if (stall->end == RUN_END_STUCK)
         name_full_members(&shard, hosts, host_count, stall);
-    const bool stands_still = !may_older_move(run, &workers, hosts, host_count) &&
-                              now_ns >= runs->changed_ns + u64_max(runs->admin->inquiry->timeout_ns, STILL_NS_MIN);
+    const bool stands_still = now_ns >= runs->changed_ns + u64_max(runs->admin->inquiry->timeout_ns, STILL_NS_MIN);
     hosts_free(hosts, host_count);
     struct stall cut = {0};
     if (has_cause || !are_cut_off(runs, &shard, workers_busy(&workers), &cut))

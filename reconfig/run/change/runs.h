@@ -40,12 +40,11 @@ struct run {
     char detail[512];
     struct reconfigure_progress progress; /* as last polled */
     uint64_t changed_ns;                  /* when `progress` last changed, apart from its bytes */
-    uint64_t stored_count; /* registers on the new members at the last check; only with workers of older releases */
-    bool needs_force;      /* a rescue has found too few survivors */
-    bool is_forced;        /* a rescue has used force */
-    bool was_proposed;     /* before it began again: hosts may have accepted its plan */
-    bool is_decided;       /* the decision has been shown */
-    bool is_told;          /* the end has been shown */
+    bool needs_force;                     /* a rescue has found too few survivors */
+    bool is_forced;                       /* a rescue has used force */
+    bool was_proposed;                    /* before it began again: hosts may have accepted its plan */
+    bool is_decided;                      /* the decision has been shown */
+    bool is_told;                         /* the end has been shown */
 };
 
 struct runs {

@@ -44,12 +44,8 @@ static enum exit_code prepare(struct admin *admin, uint32_t after_s, bool *has_m
     const bool must_found = !code && map->serial == 0 && after_s > 0;
     if (must_found)
         founding_check(&view, &problems);
-    for (const struct host_asked *host = view.hosts; !code && after_s > 0 && host < view.hosts + view.host_count;
-         host++)
-        if (host->text && !host->status.can_hand_off) /* Both came with the same release. */
-            problems_add(&problems, EXIT_CODE_REFUSED,
-                         "%s runs an older release (before 0.3.0), which rebuilds nothing by itself: upgrade it first",
-                         host->id.text);
+    else if (!code && after_s > 0)
+        problems_check_releases(&problems, view.hosts, view.host_count);
     if (!code && shards_await_leap(&view.shards)) /* The edit's later time would hide that. */
         problems_add(&problems, EXIT_CODE_CONFLICT, "%s", UNFINISHED_RESCUE_ADVICE);
     if (!code)

@@ -151,9 +151,11 @@ static void check_obstacle(struct change_estimate *estimate, unsigned position, 
                            struct problems *problems)
 {
     const struct map *after = estimate->after;
+    /* Another check may have named the host already. */
+    const bool is_named = problems->count > 0 && (estimate->before->serial == 0 || problems->code == EXIT_CODE_VERSION);
     char why[OBSTACLE_TEXT_BYTES];
-    if (!host_is_obstacle(after, position, view, why) || (estimate->before->serial == 0 && problems->count > 0))
-        return; /* founding_check() may have named the host already. */
+    if (!host_is_obstacle(after, position, view, why) || is_named)
+        return;
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
         /* An earlier command has reserved such a pool, and may have died. */
         const bool is_unfinished =
@@ -306,7 +308,7 @@ enum areg_error change_estimate_make(struct change_estimate *estimate, struct in
     if (estimate->before->serial > 0)
         check_quorums(estimate, view, problems);
     else
-        note(estimate, "the change founds the map; from then on, hosts and areg-reconfig need release 0.2.0 or later");
+        note(estimate, "the change founds the map; from then on, areg-reconfig needs release 0.2.0 or later");
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++)
         if (pool->state != POOL_DELETING && pool->pool.shard_first != MAP_SHARD)
             advise_on_pool(estimate, pool);

@@ -193,28 +193,6 @@ static void check_racks(struct edit *edit)
                      edit->pool_name, rack);
 }
 
-static bool has_ec(const struct map *map)
-{
-    for (unsigned i = 0; i < map->pool_count; i++)
-        if (code_hands_off(map->pools[i].pool.code))
-            return true;
-    return false;
-}
-
-/* Any host may have to carry out the map. Once it has an ec pool, only newcomers can be of an older release. */
-static void check_releases(struct edit *edit, const struct host_asked *newcomers)
-{
-    const struct map *map = edit->made.map;
-    for (unsigned i = 0; has_ec(map) && i < map->host_count && edit->problems.count == 0; i++) {
-        const struct host_id *id = &map->hosts[i].id;
-        const struct host_asked *host = hosts_find(newcomers, edit->newcomer_count, id);
-        if (!host && !has_ec(edit->base))
-            host = hosts_find(edit->view.hosts, edit->view.host_count, id);
-        if (host && (host->text || !(map->hosts[i].is_leaving || edit->flags->is_forced)))
-            problems_check_ec(&edit->problems, host);
-    }
-}
-
 static enum exit_code prepare(struct edit *edit)
 {
     struct admin *admin = edit->admin;
@@ -234,14 +212,14 @@ static enum exit_code prepare(struct edit *edit)
         admin_warn(admin, "some shards are unavailable, and may need a rescue; see: areg-reconfig status");
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
-    if (!code)
-        check_releases(edit, newcomers);
     if (!code && edit->keeps_racks)
         check_racks(edit);
     if (!code && shards_await_leap(&edit->view.shards)) /* The edit's later time would hide that. */
         problems_add(&edit->problems, EXIT_CODE_CONFLICT, "%s", UNFINISHED_RESCUE_ADVICE);
     if (!code && edit->base->serial == 0)
         founding_check(&edit->view, &edit->problems);
+    else if (!code)
+        problems_check_releases(&edit->problems, edit->view.hosts, edit->view.host_count);
     if (!code)
         code = admin_fail(admin, change_estimate_make(&edit->estimate, admin->inquiry, &edit->view, newcomers,
                                                       edit->newcomer_count, &edit->problems));

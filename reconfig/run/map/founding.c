@@ -217,9 +217,7 @@ enum exit_code admin_survey_copies(struct admin *admin, struct map **map, struct
 
 void founding_check(const struct cluster_view *view, struct problems *problems)
 {
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host->membership_count > 0 && host_is_there(host) && !host->hello.knows_maps)
-            problems_add(problems, EXIT_CODE_REFUSED, HOST_NO_MAP_FORMAT, host->id.text);
+    problems_check_releases(problems, view->hosts, view->host_count);
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         if (shard->has_pending)
             problems_add(problems, EXIT_CODE_CONFLICT,

@@ -63,7 +63,6 @@ static void take_page(struct sample *sample, const struct config *config, const 
     sample->is_large |= reply->keys.has_more;
     for (struct listed_key listed; key_page_get(&reader, &listed) == AREG_OK;) {
         const struct footprint footprint = {listed.key.bytes, listed.value_bytes, config->kind >= POOL_DECIDED};
-        sample->is_large |= !listed.has_size; /* An older release leaves only the hosts' totals to go by. */
         sample->register_count += !listed.is_tombstone;
         sample->value_bytes += listed.value_bytes;
         sample->slot_bytes += footprint_holder_bytes(&footprint, config->code.k);

@@ -113,6 +113,9 @@ static enum exit_code check_members(const struct rescue_checks *checks, const st
         const bool stays = !shard->has_pending || config_member_index(&shard->pending, id) >= 0;
         const char *successor = state == MEMBER_SILENT ? id->text : "NEW@ADDRESS";
         char text[STATE_TEXT_BYTES];
+        if (state == MEMBER_TOO_OLD)
+            return refuse(checks, shard, EXIT_CODE_VERSION, "%s " LEVEL_TOO_OLD_TEXT ", and may have its data",
+                          id->text);
         if (state == MEMBER_DENIED)
             return refuse(checks, shard, EXIT_CODE_DENIED,
                           "%s runs, and may have its data (%s): correct the key, or "
@@ -124,8 +127,6 @@ static enum exit_code check_members(const struct rescue_checks *checks, const st
                           "%s%s%s to the command",
                           id->text, findings_state_text(state, host, text), id->text, stays ? "=" : "",
                           stays ? successor : "");
-        if (is_survivor && host->text && !host->status.can_rescue)
-            return refuse(checks, shard, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, id->text);
     }
     return EXIT_CODE_OK;
 }

@@ -19,10 +19,10 @@ struct scrub_run scrub_run_begin(const struct host_asked *host, enum member_stat
                             .request = request,
                             .left_count = UINT64_MAX,
                             .progress_ns = now_ns};
-    if (state != MEMBER_UP || !host->text)
+    if (state == MEMBER_TOO_OLD)
+        run.state = SCRUB_TOO_OLD;
+    else if (state != MEMBER_UP || !host->text)
         run.state = state == MEMBER_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
-    else if (!host->status.can_scrub)
-        run.state = SCRUB_UNSUPPORTED;
     update(host->status.uptime_s, &run.uptime_s);
     update(host->status.repair.fragment_count, &run.repaired_count);
     return run;
@@ -44,9 +44,7 @@ struct host_asked scrub_run_query(const struct scrub_run *run)
 static void hear_acceptance(struct scrub_run *run, enum reply_status status, uint64_t now_ns)
 {
     if (status != REPLY_OK) {
-        run->state = status == REPLY_DENIED        ? SCRUB_DENIED
-                     : status == REPLY_UNSUPPORTED ? SCRUB_UNSUPPORTED
-                                                   : SCRUB_NOT_SERVING;
+        run->state = status == REPLY_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
         return;
     }
     run->state = SCRUB_RUNNING;
@@ -120,8 +118,8 @@ static void end_round(struct scrub_run *run, const struct host_asked *host)
 
 static void hear_status(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
 {
-    if (host->status.is_fenced || !host->status.can_scrub) {
-        run->state = host->status.is_fenced ? SCRUB_NOT_SERVING : SCRUB_UNSUPPORTED;
+    if (host->status.is_fenced) {
+        run->state = SCRUB_NOT_SERVING;
         return;
     }
     if (take_figures(run, host))

@@ -15,7 +15,7 @@ enum scrub_run_state {
     SCRUB_FINISHED,
     SCRUB_STALLED,     /* no progress within the timeout */
     SCRUB_NOT_SERVING, /* down or fenced, for example */
-    SCRUB_UNSUPPORTED, /* release 0.0.1 */
+    SCRUB_TOO_OLD,     /* its release */
     SCRUB_DENIED,
 };
 

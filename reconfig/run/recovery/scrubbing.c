@@ -183,8 +183,8 @@ static enum exit_code explain_run(const struct scrubbing *scrubbing, const struc
                    state == MEMBER_UP ? "it did not take the request; try again"
                                       : findings_state_text(state, host, text));
         return EXIT_CODE_UNAVAILABLE;
-    case SCRUB_UNSUPPORTED:
-        admin_warn(admin, "%s was not checked: its release has no scrub and no repair; upgrade it", id);
+    case SCRUB_TOO_OLD:
+        admin_warn(admin, "%s was not checked: it " LEVEL_TOO_OLD_TEXT, id);
         return EXIT_CODE_VERSION;
     case SCRUB_DENIED:
         admin_warn(admin, "%s was not checked: access denied; this command needs an admin's key that it lists", id);

@@ -18,7 +18,7 @@ enum host_security host_security(const struct host_asked *host)
 
 const char *host_security_name(enum host_security security)
 {
-    static const char *const names[] = {"unknown", "older_release", "off", "open", "closed"};
+    static const char *const names[] = {"unknown", "off", "open", "closed"};
     return names[security];
 }
 
@@ -27,7 +27,7 @@ enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count)
     bool is_seen[SECURITY_CLOSED + 1] = {0};
     for (unsigned i = 0; i < host_count; i++)
         is_seen[host_security(&hosts[i])] |= hosts[i].membership_count > 0;
-    if (is_seen[SECURITY_OLDER] || is_seen[SECURITY_OFF])
+    if (is_seen[SECURITY_OFF])
         return is_seen[SECURITY_OPEN] || is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_KEYED : EXPOSURE_NO_KEYS;
     if (is_seen[SECURITY_OPEN])
         return is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_CLOSED : EXPOSURE_NOT_CLOSED;

@@ -5,7 +5,7 @@
 #include "reconfig/health/hosts.h"
 
 enum host_security host_security(const struct host_asked *host);
-/** "unknown", "older_release", "off", "open" or "closed". */
+/** "unknown", "off", "open" or "closed". */
 const char *host_security_name(enum host_security security);
 
 enum exposure {

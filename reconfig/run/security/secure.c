@@ -30,8 +30,9 @@ static const char *find_obstacle(const struct cluster_view *view, const struct h
     struct public_key key;
     const bool has_key = host_is_proved(host) && host_key(host, &key);
     if (host->denial == DENIAL_HOST_OPEN)
-        return "has no key, or runs an older release (0.0.1): upgrade it if necessary, and start it with "
-               "security.secret";
+        return "has no key: start it with security.secret";
+    if (host->is_too_old)
+        return LEVEL_TOO_OLD_TEXT;
     if (host->denial == DENIAL_HOST_UNTRUSTED || !allow_has_host(view->list, &host->id, has_key ? &key : NULL))
         return "is not on the allow-list: add its key under its id, with areg-reconfig allow add --role host";
     if (host->denial)

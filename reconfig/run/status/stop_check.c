@@ -4,10 +4,7 @@
 #include "reconfig/health/settle.h"
 #include "reconfig/run/checks.h"
 
-/*
- * The judgement assumes that all lacking members lack the same value. It knows nothing of the fragments on hosts of
- * release 0.0.1.
- */
+/* The judgement assumes that all lacking members lack the same value. */
 static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
                            unsigned id_count)
 {
@@ -18,9 +15,6 @@ static void warn_of_doubts(const struct admin *admin, const struct cluster_view 
         lacking_count += is_lacking;
         for (unsigned i = 0; i < id_count; i++)
             is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
-        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
-            admin_warn(admin, "%s has met damaged fragments: their values may need the hosts that you stop",
-                       host->id.text);
     }
     if (is_one_stopped && lacking_count > id_count)
         admin_warn(admin,

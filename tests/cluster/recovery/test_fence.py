@@ -227,6 +227,10 @@ class Damaged(unittest.TestCase):
                     before = digest(index)
                     cluster.start_hosts("s2")
                     self.assertEqual(state(cluster, "s2"), "damaged")
+                    if name == "heads":
+                        shown = cluster.reconfig("status").stdout.decode()
+                        self.assertIn("s2 is fenced", shown)
+                        self.assertNotIn("release", shown)
                     cluster.stop("s2")
                     self.assertEqual(digest(index), before)
             self.assertEqual(cluster.log("s2").count("is fenced"), len(DAMAGES))

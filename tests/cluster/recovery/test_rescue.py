@@ -9,10 +9,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-import upgrades
 from disasters import LARGE, DisasterTest, value_of
 from harness import must, slow
-from releases import test_upgrade_second
 
 
 class Rescues(DisasterTest):
@@ -301,27 +299,6 @@ class Timeouts(DisasterTest):
         self.assertIn("rescue --on-lost", self.admin(6, "apply", "delta", 2, "--timeout", "1s"))
         self.admin(0, "rescue", "--on-lost", "delete")
         self.assertEqual(self.cluster.shard()["config"]["index"], 1)
-        self.assert_recovered()
-
-
-class FormerRelease(DisasterTest):
-    @slow
-    def test_its_workers_cannot_hang_a_command_and_its_hosts_are_rescued_after_an_upgrade(self) -> None:
-        installed = self.enterContext(harness.Workspace("installed")).dir
-        shutil.copy2(harness.program("areg-lab"), installed)
-        shutil.copy2(upgrades.build_release(test_upgrade_second.RELEASE) / "aregd", installed)
-        for name in ("areg", "areg-reconfig"):
-            (installed / name).symlink_to(harness.program(name))
-        self.start(bin_dir=installed)
-        self.corrupt_record("k1", "s1")
-        self.destroy("s5")
-        text = self.admin(6, "apply", "replace", "s5", *self.cluster.add_hosts("s6"), "--timeout", "2s")
-        self.assertIn("no progress within the timeout", text)
-        self.assertIn("s1 runs an older release", self.admin(9, "rescue", "s5"))
-        self.cluster.stop()
-        shutil.copy2(harness.program("aregd"), installed)
-        self.cluster.start_hosts("s1", "s2", "s3", "s4", "s6")
-        self.admin(0, "rescue", "s5")
         self.assert_recovered()
 
 

@@ -378,7 +378,6 @@ static void a_slow_consumer_is_told_only_of_real_outages(void **state)
     calm_fini(&world.calm);
 }
 
-/* Such a host greets like a release without watches. */
 static void hosts_with_damaged_stores_do_not_end_a_watch(void **state)
 {
     (void)state;
@@ -389,10 +388,8 @@ static void hosts_with_damaged_stores_do_not_end_a_watch(void **state)
     for (uint32_t i = 0; i < 3; i++)
         calm_crash_host(&world.calm, i);
     calm_idle(&world.calm, 10 * MS);
-    for (unsigned i = 0; i < engine->peer_count; i++) {
-        engine->peers[i].watches = WATCHES_NO;
+    for (unsigned i = 0; i < engine->peer_count; i++)
         engine->peers[i].fence = FENCE_DAMAGED;
-    }
     calm_idle(&world.calm, 20 * SECOND);
     assert_int_equal(sim->clients[WATCHER].watcher->state, AREG_EVENT_UNAVAILABLE);
     for (uint32_t i = 0; i < 3; i++)

@@ -207,6 +207,26 @@ static void another_version_at_every_seed_is_told_at_once(void **state)
     close_client();
 }
 
+static void old_seeds_end_the_wait_only_together_and_the_advice_comes_once(void **state)
+{
+    (void)state;
+    open_client(4);
+    client_peer_up(client, START_NS, 0);
+    client_peer_up(client, START_NS, 1);
+    submit(START_NS, "k", UINT64_MAX);
+    client_peer_is_too_old(client, START_NS, 0);
+    assert_false(client_seeds_refuse(client) || client_next_done(client, &done));
+    client_peer_is_too_old(client, START_NS, 1);
+    assert_true(client_seeds_refuse(client) && client_next_done(client, &done));
+    assert_int_equal(done.error, AREG_EVERSION);
+    const char *advice = strstr(done.detail, "install 0.3.0 first");
+    assert_true(advice && !strstr(advice + 1, "install"));
+    client_peer_down(client, START_NS, 0); /* It may come back with any release. */
+    assert_false(client_seeds_refuse(client));
+    assert_string_equal(client_too_old_seed(client), client_peer_address(client, 1));
+    close_client();
+}
+
 static void another_version_at_more_members_than_can_be_spared_is_told(void **state)
 {
     (void)state;
@@ -592,6 +612,7 @@ int main(void)
         cmocka_unit_test(an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second),
         cmocka_unit_test(a_pause_of_the_program_does_not_favour_an_outvoted_seed),
         cmocka_unit_test(another_version_at_every_seed_is_told_at_once),
+        cmocka_unit_test(old_seeds_end_the_wait_only_together_and_the_advice_comes_once),
         cmocka_unit_test(another_version_at_more_members_than_can_be_spared_is_told),
         cmocka_unit_test(replies_of_another_phase_or_kind_or_of_strangers_are_dropped),
         cmocka_unit_test(a_write_whose_put_never_left_has_no_effect),

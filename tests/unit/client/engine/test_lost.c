@@ -444,27 +444,6 @@ static void a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_r
     world_close();
 }
 
-/* Like release 0.1.0 in a decided pool. */
-static bool host_3_cannot_adopt(unsigned host_index, const struct request *request)
-{
-    if (host_index != 3 || request->kind != MESSAGE_ADOPT)
-        return true;
-    world_forge(WORLD_CLIENT, host_index, request)->status = REPLY_INVALID;
-    return false;
-}
-
-static void a_move_sends_its_fragment_to_a_member_that_cannot_adopt(void **state)
-{
-    (void)state;
-    open_written(5);
-    const unsigned target = world_describe(0, "rs:5,3", "01235");
-    world_install(target, "01234");
-    world.on_request = host_3_cannot_adopt;
-    assert_int_equal(move(target, NULL), AREG_OK);
-    assert_non_null(world_newest(target, 3, "k"));
-    world_close();
-}
-
 /* Hosts 3 and 4 are gone, and took one fragment each of value 1. Value 0 is whole on the survivors. */
 static unsigned open_rescue(bool is_decided)
 {
@@ -673,7 +652,6 @@ int main(void)
         cmocka_unit_test(a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted),
         cmocka_unit_test(a_listing_asks_all_members_if_one_cannot_read_a_key),
         cmocka_unit_test(a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused),
-        cmocka_unit_test(a_move_sends_its_fragment_to_a_member_that_cannot_adopt),
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
         cmocka_unit_test(a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target),
         cmocka_unit_test(a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target),

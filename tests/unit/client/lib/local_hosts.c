@@ -1,8 +1,10 @@
 #include "local_hosts.h"
 
+#include "core/base/array.h"
 #include "core/base/check.h"
 #include "core/os/clock.h"
 #include "net/crypto/cipher.h"
+#include "net/link/link.h"
 #include "net/server/gate.h"
 #include "net/server/tcp_server.h"
 #include "net/wire/packet.h"
@@ -14,9 +16,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct local_peer {
+    struct peer_id id;
+    struct peer_link *link; /* its context is this struct */
+};
+
 struct local_host {
     struct test_host host;
     struct tcp_server *server;
+    struct room *room;
+    struct local_peer **peers; /* all that have ever come */
+    size_t peer_count;
+    size_t peer_room;
     struct key_pair key;
     atomic_uint faults;
     atomic_uint_least64_t puts;
@@ -45,6 +56,11 @@ static bool answer(struct local_host *host, const struct request *request, struc
         reply->hello.version_min = reply->hello.version_max = PROTOCOL_VERSION + 1;
         return true;
     }
+    if (host_release_is_query(request)) {
+        const char *status = faults & LOCAL_0_2_0 ? "{\"version\":\"0.2.0\"}" : "{\"version\":\"0.3.0\"}";
+        reply->payload = slice_copy(slice_borrow(status, strlen(status)));
+        return faults & (LOCAL_0_2_0 | LOCAL_0_3_0);
+    }
     if (request->kind == MESSAGE_STATUS) {
         static const char status[] = "{\"faults\":0}";
         reply->payload = slice_copy(slice_borrow(status, strlen(status)));
@@ -64,7 +80,10 @@ static bool answer(struct local_host *host, const struct request *request, struc
         }
     }
     host->host.now_ns = clock_now_ns();
-    return test_host_serve(&host->host, request, answered);
+    const bool has_reply = test_host_serve(&host->host, request, answered);
+    if (request->kind == MESSAGE_HELLO && faults & (LOCAL_0_2_0 | LOCAL_0_3_0))
+        reply->hello.level = 0;
+    return has_reply;
 }
 
 static void send(struct local_host *host, const struct peer_id *peer, struct packet *packet)
@@ -82,34 +101,52 @@ static void send_garbage(struct local_host *host, const struct peer_id *peer)
     send(host, peer, &packet);
 }
 
-static void send_replies(struct local_host *host, const struct peer_id *peer, struct packet_writer *writer)
+static void send_parcels(struct local_host *host, const struct local_peer *peer)
 {
-    struct packet replies;
-    if (packet_message_count(writer) == 0)
-        return;
-    packet_take(writer, &replies);
-    send(host, peer, &replies);
+    struct packet parcel;
+    while (link_next_parcel(peer->link, clock_now_ns(), &parcel))
+        send(host, &peer->id, &parcel);
 }
 
-static void handle_packet(struct local_host *host, const struct peer_id *peer, const struct packet *packet)
+static struct local_peer *find_peer(struct local_host *host, const struct peer_id *id)
 {
-    struct packet_writer *writer = packet_writer_create();
-    CHECK(writer != NULL);
+    for (size_t i = host->peer_count; i-- > 0;)
+        if (peer_id_equal(&host->peers[i]->id, id))
+            return host->peers[i];
+    struct local_peer *peer = malloc(sizeof *peer);
+    CHECK(peer && array_grow((void **)&host->peers, host->peer_count, &host->peer_room, sizeof(struct local_peer *)));
+    *peer = (struct local_peer){*id, link_create_host(host->room, peer, host->peer_count)};
+    CHECK(peer->link != NULL);
+    host->peers[host->peer_count++] = peer;
+    return peer;
+}
+
+static void answer_packet(struct local_host *host, struct peer_link *link, const struct packet *packet)
+{
     struct packet_reader reader;
     struct request request;
     uint32_t version;
     enum areg_error error = packet_open(&reader, packet, &version);
     while (!error && (error = packet_next_request(&reader, &request)) == AREG_OK) {
         struct test_reply answered;
-        if (answer(host, &request, &answered) && packet_add_reply(writer, &answered.reply) == AREG_EBUSY) {
-            send_replies(host, peer, writer);
-            CHECK(packet_add_reply(writer, &answered.reply) == AREG_OK);
-        }
+        if (answer(host, &request, &answered))
+            (void)!link_post_reply(link, clock_now_ns(), &answered.reply); /* or else the client asks again */
         test_reply_fini(&answered);
     }
     CHECK(error == AREG_ENOTFOUND);
-    send_replies(host, peer, writer);
-    packet_writer_destroy(writer);
+}
+
+/* Takes the packet. */
+static void handle_packet(struct local_host *host, const struct peer_id *id, struct packet *packet)
+{
+    const struct local_peer *peer = find_peer(host, id);
+    if (link_receive(peer->link, clock_now_ns(), packet) == AREG_OK) {
+        answer_packet(host, peer->link, packet);
+        packet_fini(packet);
+    }
+    send_parcels(host, peer);
+    for (const struct peer_link *link; (link = room_next_link(host->room, clock_now_ns()));)
+        send_parcels(host, link_context(link));
 }
 
 static void *serve(void *arg)
@@ -123,9 +160,10 @@ static void *serve(void *arg)
             const unsigned faults = atomic_load(&host->faults);
             if (faults & LOCAL_GARBAGE)
                 send_garbage(host, &peer);
-            else if (!(faults & LOCAL_SILENT))
+            if (faults & (LOCAL_GARBAGE | LOCAL_SILENT))
+                packet_fini(&packet);
+            else
                 handle_packet(host, &peer, &packet);
-            packet_fini(&packet);
         }
     }
     return NULL;
@@ -178,6 +216,8 @@ static void start_host(struct local_hosts *hosts, unsigned host_index)
         .host = hosts->cluster.hosts[host_index].id, .incarnation = host_index + 1, .cluster = &hosts->cluster};
     test_host_open(&host->host, options);
     host->all = hosts;
+    host->room = room_create(16 * (uint64_t)AREG_VALUE_BYTES_MAX);
+    CHECK(host->room != NULL);
     CHECK(pthread_create(&host->thread, NULL, serve, host) == 0);
 }
 
@@ -243,6 +283,12 @@ void local_hosts_stop(struct local_hosts *hosts)
     for (unsigned i = 0; i < hosts->count; i++) {
         struct local_host *host = &hosts->hosts[i];
         CHECK(pthread_join(host->thread, NULL) == 0);
+        for (size_t j = 0; j < host->peer_count; j++) {
+            link_destroy(host->peers[j]->link);
+            free(host->peers[j]);
+        }
+        free((void *)host->peers);
+        room_destroy(host->room);
         tcp_server_close(host->server, 0);
         test_host_close(&host->host);
     }

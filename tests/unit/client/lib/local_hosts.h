@@ -21,6 +21,8 @@ enum local_fault {
     LOCAL_FUTURE = 1 << 5,     /* answers as a host of another protocol version */
     LOCAL_NO_SHARD_0 = 1 << 6, /* ignores requests about keys of shard 0 */
     LOCAL_NO_POOL_B = 1 << 7,  /* ignores requests about keys that begin with "b/" */
+    LOCAL_0_2_0 = 1 << 8,      /* greets like a host of that release */
+    LOCAL_0_3_0 = 1 << 9,      /* likewise */
 };
 
 /** Start `code.n` hosts with one pool of that code, "rs:5,3"; fails the test if it cannot. */

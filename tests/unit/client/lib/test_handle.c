@@ -287,6 +287,36 @@ static void hosts_of_another_version_are_told_apart_from_hosts_that_are_down(voi
     assert_int_equal(areg_put(setting->client, "k", 1, "w", 1, NULL, NULL), AREG_EVERSION);
 }
 
+/* A release shows at the start of a connection, and the handles of a process share those. */
+static void reopen(struct setting *setting, const char *seeds)
+{
+    areg_close(setting->client);
+    assert_int_equal(areg_open(&setting->client, seeds, NULL), AREG_OK);
+}
+
+static void a_host_before_0_3_0_is_in_no_quorum_and_is_named_with_the_release_to_install(void **state)
+{
+    struct setting *setting = *state;
+    struct areg_value *value;
+    set_all_faults(setting, LOCAL_0_3_0);
+    local_hosts_set_faults(setting->hosts, 4, LOCAL_0_2_0);
+    reopen(setting, local_hosts_seeds(setting->hosts));
+    put_text(setting->client, "k", "v");
+    assert_text(setting->client, "k", "v");
+
+    local_hosts_set_faults(setting->hosts, 3, LOCAL_0_2_0);
+    reopen(setting, local_hosts_seeds(setting->hosts));
+    for (unsigned i = 0; i < 2; i++) { /* also when the connections have been judged before */
+        assert_int_equal(areg_get(setting->client, "none", 4, NULL, &value, NULL), AREG_EVERSION);
+        assert_non_null(strstr(areg_detail(setting->client), local_hosts_address(setting->hosts, 3)));
+        assert_non_null(strstr(areg_detail(setting->client), "install 0.3.0 first"));
+    }
+
+    reopen(setting, local_hosts_address(setting->hosts, 4));
+    assert_int_equal(areg_put(setting->client, "k", 1, "w", 1, NULL, NULL), AREG_EVERSION);
+    assert_non_null(strstr(areg_detail(setting->client), "install 0.3.0 first"));
+}
+
 static void full_hosts_are_said_to_be_full(void **state)
 {
     struct setting *setting = *state;
@@ -501,6 +531,7 @@ int main(void)
         IN_SETTING(what_no_reader_wants_is_freed),
         IN_SETTING(one_host_that_answers_garbage_or_nothing_is_no_obstacle),
         IN_SETTING(hosts_of_another_version_are_told_apart_from_hosts_that_are_down),
+        IN_SETTING(a_host_before_0_3_0_is_in_no_quorum_and_is_named_with_the_release_to_install),
         IN_SETTING(full_hosts_are_said_to_be_full),
         cmocka_unit_test(with_no_host_at_all_operations_end_in_time),
         IN_SETTING(any_one_live_seed_is_enough),

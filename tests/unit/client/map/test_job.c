@@ -395,22 +395,6 @@ static void a_decided_founding_stops_proposers_without_a_map(void **state)
     assert_int_equal(change("123", 2), AREG_OK);
 }
 
-static void as_older_release(unsigned host_index, struct reply *reply)
-{
-    if (host_index == 4 && reply->kind == MESSAGE_HELLO)
-        reply->hello.knows_maps = false;
-}
-
-static void a_host_of_an_older_release_gets_no_slot(void **state)
-{
-    (void)state;
-    world.on_reply = as_older_release;
-    assert_int_equal(found("345"), AREG_EVERSION);
-    assert_non_null(strstr(result->detail, "s4 runs a release before 0.2.0"));
-    assert_int_equal(found("012"), AREG_OK);
-    assert_int_equal(change("124", 2), AREG_EVERSION);
-}
-
 /* ---------------------------------------------------------------- serial numbers */
 
 static bool sweep_finds_host_3(uint64_t map_serial)
@@ -778,7 +762,6 @@ int main(void)
         TEST(the_founding_takes_the_configurations_and_moves_nothing),
         TEST(an_interrupted_founding_is_completed_or_replaced_but_never_doubled),
         TEST(a_decided_founding_stops_proposers_without_a_map),
-        TEST(a_host_of_an_older_release_gets_no_slot),
         TEST(after_a_sweep_no_plan_of_an_older_map_is_decided),
         TEST(only_force_gives_up_maps_that_a_host_has_seen),
         TEST(a_register_that_has_gone_back_takes_the_latest_copy),

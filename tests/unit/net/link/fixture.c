@@ -24,11 +24,13 @@ static void take_packet_at_host(struct fixture *fixture, struct packet *packet)
     uint32_t version;
     assert_int_equal(packet_open(&reader, packet, &version), AREG_OK);
     while (packet_next_request(&reader, &request) == AREG_OK) {
-        const struct reply hello = {
-            .kind = MESSAGE_HELLO, .op = request.op, .phase = request.phase, .hello = {{"s1"}, 1, 1, 1}};
+        const struct reply hello = {.kind = MESSAGE_HELLO,
+                                    .op = request.op,
+                                    .phase = request.phase,
+                                    .hello = hello_of((struct host_id){"s1"}, 1)};
         if (request.kind == MESSAGE_HELLO)
             assert_int_equal(link_post_reply(fixture->host, fixture->now_ns, &hello), AREG_OK);
-        else
+        else if (!host_release_is_query(&request))
             note(&fixture->at_host, request.op, REPLY_OK, request.payload);
         if (request.payload.bytes > PIECE_BYTES_MAX) {
             slice_unref(&fixture->kept);
@@ -129,16 +131,4 @@ int tear_down(void **state)
     room_destroy(fixture->room);
     free(fixture);
     return 0;
-}
-
-void answer_like_version_1(struct fixture *fixture, enum reply_status status, uint64_t phase)
-{
-    struct packet_writer *writer = packet_writer_create();
-    struct packet parcel;
-    const struct reply hello = {
-        .kind = MESSAGE_HELLO, .phase = (uint32_t)phase, .status = status, .hello = {{"s1"}, 1, 1, 1}};
-    assert_int_equal(packet_add_reply(writer, &hello), AREG_OK);
-    packet_take(writer, &parcel);
-    packet_writer_destroy(writer);
-    receive(fixture, fixture->client, &parcel);
 }

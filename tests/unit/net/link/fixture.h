@@ -43,9 +43,6 @@ void get_acquainted(struct fixture *fixture);
 int set_up(void **state);
 int tear_down(void **state);
 
-/** What a host of version 1 answers to a greeting. */
-void answer_like_version_1(struct fixture *fixture, enum reply_status status, uint64_t phase);
-
 #define WITH_FIXTURE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 #endif

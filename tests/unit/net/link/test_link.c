@@ -51,19 +51,6 @@ static void a_connection_begins_in_version_1_and_goes_on_in_version_2(void **sta
     assert_int_equal(fixture->at_client.count, 1);
 }
 
-static void a_host_of_version_1_gets_large_payloads_whole(void **state)
-{
-    struct fixture *fixture = *state;
-    struct packet_line line;
-    put(fixture, 1, LARGE_BYTES);
-    assert_int_equal(pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns), 1);
-    answer_like_version_1(fixture, REPLY_OK, UINT32_MAX);
-    assert_int_equal(pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns), 1);
-    assert_int_equal(version_of(&fixture->to_host.parcels[1], &line), 1);
-    assert_int_equal(fixture->to_host.parcels[1].payloads[0].bytes, LARGE_BYTES);
-    assert_int_equal(fixture->at_client.count, 0);
-}
-
 static void a_client_of_version_1_gets_large_payloads_whole(void **state)
 {
     struct fixture *fixture = *state;
@@ -72,27 +59,6 @@ static void a_client_of_version_1_gets_large_payloads_whole(void **state)
     assert_int_equal(pipe_fill(&fixture->to_client, fixture->host, fixture->now_ns), 1);
     assert_int_equal(version_of(&fixture->to_client.parcels[0], &line), 1);
     assert_int_equal(fixture->to_client.parcels[0].payloads[0].bytes, LARGE_BYTES);
-}
-
-static void a_host_that_speaks_version_1_again_gets_what_it_has_not_understood_once_more(void **state)
-{
-    struct fixture *fixture = *state;
-    uint64_t lost_before_ns;
-    pump(fixture);
-    put(fixture, 1, 10);
-    pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns);
-    fixture->now_ns += MS;
-    answer_like_version_1(fixture, REPLY_VERSION, 0);
-    answer_like_version_1(fixture, REPLY_VERSION, 0); /* one for each parcel */
-    assert_int_equal(fixture->at_client.count, 0);
-    assert_true(link_wake_ns(fixture->client) <= fixture->now_ns);
-    assert_int_equal(link_tick(fixture->client, fixture->now_ns, fixture->now_ns - MS, &lost_before_ns), LINK_LOST);
-    assert_true(lost_before_ns > fixture->now_ns - MS);
-    pipe_clear(&fixture->to_host);
-    struct packet_line line;
-    put(fixture, 1, 10);
-    assert_int_equal(pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns), 1);
-    assert_int_equal(version_of(&fixture->to_host.parcels[0], &line), 1);
 }
 
 /* ---------------------------------------------------------------- pieces */
@@ -357,9 +323,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_FIXTURE(a_connection_begins_in_version_1_and_goes_on_in_version_2),
-        WITH_FIXTURE(a_host_of_version_1_gets_large_payloads_whole),
         WITH_FIXTURE(a_client_of_version_1_gets_large_payloads_whole),
-        WITH_FIXTURE(a_host_that_speaks_version_1_again_gets_what_it_has_not_understood_once_more),
         WITH_FIXTURE(a_large_payload_arrives_as_it_was_sent),
         WITH_FIXTURE(a_payload_of_one_piece_is_kept_without_a_copy),
         WITH_FIXTURE(small_messages_pass_between_pieces),

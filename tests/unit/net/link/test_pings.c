@@ -151,31 +151,6 @@ static void once_it_has_answered_such_a_host_is_left_alone(void **state)
     assert_true(link_wake_ns(fixture->client) == UINT64_MAX);
 }
 
-static void requests_to_a_host_of_version_1_are_lost_after_1_2_4_and_4_seconds(void **state)
-{
-    struct fixture *fixture = *state;
-    const uint64_t expected_ns[] = {1000 * MS, 2000 * MS, 4000 * MS, 4000 * MS};
-    uint64_t lost_before_ns;
-    answer_like_version_1(fixture, REPLY_OK, UINT32_MAX);
-    uint64_t posted_ns = fixture->now_ns;
-    put(fixture, 1, 100);
-    pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns);
-    for (unsigned i = 0; i < 4; i++) {
-        enum link_verdict verdict = LINK_FINE;
-        while (verdict == LINK_FINE) {
-            fixture->now_ns = link_wake_ns(fixture->client);
-            verdict = link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns);
-            if (pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns) > 0)
-                answer_like_version_1(fixture, REPLY_OK, UINT32_MAX);
-        }
-        assert_int_equal(verdict, LINK_LOST);
-        assert_true(fixture->now_ns == posted_ns + expected_ns[i]);
-        assert_true(lost_before_ns > posted_ns);
-        posted_ns = fixture->now_ns; /* it is sent again */
-    }
-    assert_int_equal(fixture->at_client.count, 0);
-}
-
 static void a_connection_that_was_made_anew_in_silence_is_noticed(void **state)
 {
     struct fixture *fixture = *state;
@@ -311,7 +286,6 @@ int main(void)
         WITH_FIXTURE(nobody_pings_who_waits_for_nothing),
         WITH_FIXTURE(a_host_that_was_pinged_for_another_ones_sake_is_silent_as_soon),
         WITH_FIXTURE(once_it_has_answered_such_a_host_is_left_alone),
-        WITH_FIXTURE(requests_to_a_host_of_version_1_are_lost_after_1_2_4_and_4_seconds),
         WITH_FIXTURE(a_connection_that_was_made_anew_in_silence_is_noticed),
         WITH_FIXTURE(a_queue_that_is_full_takes_nothing_more),
         WITH_FIXTURE(requests_pile_up_at_a_slow_host_only_if_somebody_needs_them),

@@ -150,10 +150,13 @@ static void answer(struct talk *talk, uint64_t op)
 static void hear_request(struct talk *talk, const struct request *request)
 {
     if (request->kind == MESSAGE_HELLO) {
-        const struct reply hello = {.kind = MESSAGE_HELLO, .phase = request->phase, .hello = {{"s1"}, 1, 1, 1}};
+        const struct reply hello = {
+            .kind = MESSAGE_HELLO, .phase = request->phase, .hello = hello_of((struct host_id){"s1"}, 1)};
         assert_int_equal(link_post_reply(talk->host, talk->now_ns, &hello), AREG_OK);
         return;
     }
+    if (host_release_is_query(request))
+        return;
     talk->heard_count++;
     assert_true(is_payload(request->payload, size_of(request->op, 0), request->op));
     slice_unref(&talk->kept);

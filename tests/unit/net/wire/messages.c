@@ -389,6 +389,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->hello.is_outvoted = reply->hello.map_serial % 3 == 1;
         reply->hello.settings_serial = reply->hello.map_serial % 5;
         reply->hello.moving_percent = (uint8_t)(reply->hello.map_serial % 3 * 40);
+        reply->hello.level = (uint32_t)(reply->hello.map_serial % 7);
         reply->payload = random_payload(source, CLUSTER_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_GET_TAG:
@@ -661,6 +662,7 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
     assert_int_equal(actual->is_outvoted, expected->is_outvoted);
     assert_int_equal(actual->settings_serial, expected->settings_serial);
     assert_int_equal(actual->moving_percent, expected->moving_percent);
+    assert_int_equal(actual->level, expected->level);
     assert_true(actual->map_serial == expected->map_serial && actual->copy_serial == expected->copy_serial);
 }
 

@@ -131,6 +131,7 @@ static const struct {
     {HELLO(MAPS, .fence = FENCE_DAMAGED, .hello.is_outvoted = true), GREETING " 3 - 5 0 f t"},
     {HELLO(MAPS, .hello.settings_serial = 7), GREETING " 0 - 5 0 f f 7"},
     {HELLO(MAPS, .hello.is_outvoted = true, .hello.moving_percent = 8), GREETING " 4 - 5 0 f t 0 8"},
+    {HELLO(MAPS, .hello.knows_watch = true, .hello.level = 9), GREETING " 0 - 5 0 t f 0 0 9"},
     {{.kind = MESSAGE_GET_TAG, .tag = {{1, 2}, true}}, OK " [1 2] t"},
     {DATA(), OK " [1 2] [3 4] [] -"},
     {DATA(ONE_ENTRY, .data.has_fragment = true, .data.fragment_tag = {7, 8}, .payload = BYTES(4)),

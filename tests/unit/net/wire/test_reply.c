@@ -164,7 +164,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     static const char *const good[] = {
         "[1 0 0 0 0 - - \"s1\" 0 0 0 0]",
         "[1 1 2 0 1 #1 262144 \"0123456789012345678901234567890-\" 0xffffffffffffffff 0xffffffff 0xffffffff 9]",
-        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t f 3 20 -7 ~ ! \"new\" [[]] {}]",
+        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 t f 3 20 1 -7 ~ ! \"new\" [[]] {}]",
         "[1 1 2 0 0 - - \"s1\" 0 0 0 9 2 #40]", /* the state of the fence, and commit numbers */
         "[3 1 2 1 0 - - 3]",
         "[2 1 2 0 0 - - [0 0] t]",

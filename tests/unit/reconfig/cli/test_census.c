@@ -102,17 +102,13 @@ static void members_that_are_away_are_named_as_not_checked(void **state)
                                             "  not checked: s2 (not serving)\n");
 }
 
-static void hosts_of_older_releases_are_named_as_not_checked(void **state)
+static void hosts_that_are_too_old_are_named_as_not_checked(void **state)
 {
     (void)state;
     reported_init(&cluster, "repl:2");
-    snprintf(cluster.texts[0], sizeof cluster.texts[0], "{}");
-    host_set_status(&cluster.hosts[0], cluster.texts[0]);
-    reported_set(&cluster, 1, "", "", "");
-    assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (release 0.0.1"));
-    snprintf(cluster.texts[1], sizeof cluster.texts[1], "{}");
-    host_set_status(&cluster.hosts[1], cluster.texts[1]);
-    hosts_take_facts(cluster.hosts, 2);
+    cluster.hosts[0].is_too_old = true;
+    assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (not serving)"));
+    cluster.hosts[1].is_too_old = true;
     assert_non_null(strstr(printed(FORM_TEXT), "data: not checked\n"));
     assert_string_equal(printed(FORM_SCRUBS), "");
 }
@@ -141,7 +137,7 @@ int main(void)
         cmocka_unit_test(lost_values_are_named_once_and_escaped),
         cmocka_unit_test(damage_that_a_repair_has_left_although_all_members_are_up_gets_advice),
         cmocka_unit_test(members_that_are_away_are_named_as_not_checked),
-        cmocka_unit_test(hosts_of_older_releases_are_named_as_not_checked),
+        cmocka_unit_test(hosts_that_are_too_old_are_named_as_not_checked),
         cmocka_unit_test(the_oldest_scrub_is_shown_once_every_host_has_finished_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

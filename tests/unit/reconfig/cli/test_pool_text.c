@@ -68,7 +68,6 @@ static int set_up(void **state)
         struct host_asked *host = host_at(view, i);
         host->is_up = true;
         host->hello.host = host->id;
-        host->hello.knows_maps = true;
         host->text = malloc(STATUS_BYTES);
         set_space(view, i, 1, 1024);
     }

@@ -285,10 +285,9 @@ static void nearly_full_members_that_share_their_fragments_block_no_change(void 
     struct host_asked hosts[HOST_MAX];
     make_hosts(hosts, 0x3F);
     set_free(hosts, 0x1F, 1 << 20);
-    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_BLOCKED);
-    for (unsigned i = 0; i < 5; i++)
-        hosts[i].status.shares_fragments = true;
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_UNKNOWN);
+    set_free(hosts, 0x1F, 0); /* They still need room for records. */
+    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_BLOCKED);
 }
 
 static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones(void **state)

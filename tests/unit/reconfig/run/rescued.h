@@ -156,8 +156,7 @@ static inline void rescued_open(void)
         const struct member member = member_of((char)('1' + i));
         rescued.hosts[i] = host_query(&member.id, member.address, DIRECT_USUAL);
         rescued.hosts[i].is_up = rescued.hosts[i].has_answered = true;
-        rescued.hosts[i].hello =
-            (struct hello_reply){.host = member.id, .incarnation = member.incarnation, .knows_maps = true};
+        rescued.hosts[i].hello = hello_of(member.id, member.incarnation);
         host_set_status(&rescued.hosts[i], rescued.texts[i]);
     }
     for (unsigned i = 0; i < RESCUED_SHARD_COUNT; i++) {

@@ -161,9 +161,9 @@ static void every_member_must_serve_or_be_named(void **state)
     assert_int_equal(run("s5"), EXIT_CODE_UNAVAILABLE);
     assert_int_equal(run("s7"), EXIT_CODE_UNAVAILABLE);
     assert_string_equal(treated("s5 s7"), "ccc-");
-    report("1", "\"version\":\"0.1.0\"");
-    assert_int_equal(run("s5 s7"), EXIT_CODE_REFUSED);
-    report("1", "");
+    rescued.hosts[4].is_too_old = true;
+    assert_int_equal(run("s5 s7"), EXIT_CODE_VERSION);
+    rescued.hosts[4].is_too_old = false;
     rescued.hosts[4].denial = DENIAL_UNLISTED;
     assert_int_equal(run("s5 s7"), EXIT_CODE_DENIED);
 }

@@ -134,15 +134,10 @@ static void after_a_restart_a_host_is_asked_for_what_it_has_not_done(void **stat
 static void a_host_that_comes_back_fenced_or_downgraded_is_asked_no_more(void **state)
 {
     (void)state;
-    char older[] = "{}";
     struct scrub_run run = accepted((struct scrub){0});
     assert_int_equal(hear(&run, 1, host_with((struct figures){.fence = "damaged"})), SCRUB_NOT_SERVING);
-    run = accepted((struct scrub){0});
-    struct host_asked host = host_with((struct figures){0});
-    host_set_status(&host, older);
-    hosts_take_facts(&host, 1);
-    assert_int_equal(hear(&run, 1, host), SCRUB_UNSUPPORTED);
-    assert_int_equal(scrub_run_begin(&host, MEMBER_UP, (struct scrub){0}, 0).state, SCRUB_UNSUPPORTED);
+    const struct host_asked old = {.is_too_old = true};
+    assert_int_equal(scrub_run_begin(&old, MEMBER_TOO_OLD, (struct scrub){0}, 0).state, SCRUB_TOO_OLD);
 }
 
 int main(void)

@@ -21,15 +21,13 @@ static void a_cluster_is_closed_only_if_every_member_that_answers_is(void **stat
     (void)state;
     static const char *const texts[] = {
         [SECURITY_UNKNOWN] = NULL,
-        [SECURITY_OLDER] = "{}",
         [SECURITY_OFF] = "{\"security\":{\"state\":\"off\"}}",
         [SECURITY_OPEN] = "{\"security\":{\"state\":\"open\"}}",
         [SECURITY_CLOSED] = "{\"security\":{\"state\":\"closed\"}}",
     };
-    static const enum exposure beside_closed[] = {EXPOSURE_CLOSED, EXPOSURE_PARTLY_KEYED, EXPOSURE_PARTLY_KEYED,
-                                                  EXPOSURE_PARTLY_CLOSED, EXPOSURE_CLOSED};
-    static const enum exposure alone[] = {EXPOSURE_UNKNOWN, EXPOSURE_NO_KEYS, EXPOSURE_NO_KEYS, EXPOSURE_NOT_CLOSED,
-                                          EXPOSURE_CLOSED};
+    static const enum exposure beside_closed[] = {EXPOSURE_CLOSED, EXPOSURE_PARTLY_KEYED, EXPOSURE_PARTLY_CLOSED,
+                                                  EXPOSURE_CLOSED};
+    static const enum exposure alone[] = {EXPOSURE_UNKNOWN, EXPOSURE_NO_KEYS, EXPOSURE_NOT_CLOSED, EXPOSURE_CLOSED};
     for (unsigned i = SECURITY_UNKNOWN; i <= SECURITY_CLOSED; i++) {
         struct host_asked hosts[] = {member_with(texts[i]), member_with(texts[SECURITY_CLOSED])};
         assert_int_equal(host_security(&hosts[0]), i);
