@@ -250,6 +250,42 @@ def rule_calls(tree):
             yield path, line_of(code, match), f"the order of the kinds means nothing: ask their rows in {CALL_TABLE}"
 
 
+# The files that may tell releases apart.
+RELEASE_FILES = [
+    r"core/level\.h|net/link/host_release\.c",  # the table of levels, and the test for hosts without a level
+    r"net/wire/.*",  # the disguises
+    r"server/store/.*|client/backup/format\.c",  # stored formats
+    r"reconfig/cli/print/health_text\.c",  # only lists the hosts that are not yet upgraded
+    r"lab/load/load_clock\.c",  # runs with the library of any release
+]
+COMPARES = r"(?:[<>]=?|[!=]=)"
+RELEASE_CONSTANT = r"\b(?:LEVEL_OWN|AREG_VERSION_[A-Z]+)\b"
+# In code without strings: (a sign of a condition on a release, what to do instead).
+RELEASE_SIGNS = [
+    (r"\bhello(?:\.|->)level\b(?!\s*(?:=[^=]|,\s*FEATURE_))", "pass a level only to level_has()"),
+    (rf"{COMPARES}\s*{RELEASE_CONSTANT}|{RELEASE_CONSTANT}\s*{COMPARES}", "do not compare levels or versions"),
+    (r"(?:\bhello(?:\.|->)(?:knows_\w+|version_m(?:in|ax))|(?:\.|->)can_vote_empty)\b(?!\s*=[^=])",
+     "only earlier releases read this field"),
+    (r"\b(?:str\w*cmp|memcmp|strstr|\w*begins_with|equals)\([^;{]*?(?:\b|_)(?:version|RELEASE|release)\b",
+     "do not compare the names of releases"),
+]
+# The same, with the name of a release in a string.
+RELEASE_NAMED = re.compile(r'\b(?:str\w*cmp|memcmp|strstr|\w*begins_with|equals)\([^;{]*?"\d+\.\d+\.\d*"')
+
+
+def rule_releases(tree):
+    """Code asks the table of levels what a peer can do."""
+    for path in filter(tree.folder_of, tree.files(C_NAMES)):
+        if matches_any(RELEASE_FILES, path):
+            continue
+        code, text = tree.code(path), tree.text[path]
+        found = {line_of(text, match): RELEASE_SIGNS[-1][1] for match in RELEASE_NAMED.finditer(text)}
+        for sign, advice in RELEASE_SIGNS:
+            found |= {line_of(code, match): advice for match in re.finditer(sign, code)}
+        for line, advice in found.items():
+            yield path, line, f"{advice}: ask core/level.h for a feature"
+
+
 # A call that prints or formats, up to the end of its statement.
 PRINTING_CALL = re.compile(r"""\b(?:\w*printf|f?puts|text_append)\((?:"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])'|[^"';])*;""")
 # What gives JSON away in a string of C.
