@@ -75,8 +75,8 @@ static enum areg_error register_validate(struct slice table_key, struct slice re
                                          struct stored_register *found)
 {
     struct slice kept;
-    found->entry_count = found->handoff_count = 0;
-    if (table_key.bytes < SLOT_BYTES || register_decode(record, &kept, found) != AREG_OK)
+    CHECK(table_key.bytes >= SLOT_BYTES);
+    if (register_decode(record, &kept, found) != AREG_OK)
         return AREG_ECORRUPT;
     const struct slice form = slice_borrow(table_key.at + SLOT_BYTES, table_key.bytes - SLOT_BYTES);
     const bool is_short = form.bytes == KEY_SORT_BYTES_MAX;
@@ -91,8 +91,6 @@ static enum areg_error register_validate(struct slice table_key, struct slice re
 static bool key_of_damaged(struct slice table_key, struct slice record, struct slice *key)
 {
     struct key_sort_form form;
-    if (table_key.bytes < SLOT_BYTES)
-        return false;
     const struct slice expected = slice_borrow(table_key.at + SLOT_BYTES, table_key.bytes - SLOT_BYTES);
     *key = expected.bytes == KEY_SORT_BYTES_MAX ? register_key_kept(record) : expected;
     if (!key_is_valid(*key))

@@ -188,7 +188,6 @@ enum areg_error store_state_settle(struct store *store, const struct tombstone_c
     enum areg_error error = store->backend->begin(store, STORE_WRITE, &txn);
     if (error)
         return error;
-    txn->time_ms = 0;
     error = state_get(txn, &txn->state);
     if (error == AREG_ENOTFOUND)
         txn->state = (struct state){.fragment_next = 1, .slot_next = 1};
@@ -538,7 +537,8 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
-    return error ? error : tombstones_add(txn, slot, INT64_MIN);
+    txn->failed = error ? error : tombstones_add(txn, slot, INT64_MIN);
+    return txn->failed;
 }
 
 enum areg_error store_link_get(struct store_txn *txn, uint32_t slot, struct link *link)
