@@ -3,6 +3,7 @@
  */
 #include "server/store/blocks.h"
 
+#include "tests/fault/memory.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -256,6 +257,266 @@ static void claims_that_overlap_or_lie_nowhere_are_refused(void **state)
     assert_int_equal(blocks->end, 200);
 }
 
+/** A file of `end` used blocks, of which every other one from the start is freed, `count` times. */
+static void scatter(struct blocks *blocks, uint32_t end, uint64_t count, enum block_state state)
+{
+    blocks_fini(blocks);
+    blocks_init(blocks, 1);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.count = end}), AREG_OK);
+    for (uint64_t i = 0; i < count; i++)
+        blocks_free(blocks, (struct extent){.block = 2 * i, .count = 1}, state);
+}
+
+/** Returns the number of runs. */
+static uint32_t runs_taken(struct blocks *blocks, uint32_t count, enum block_choice choice)
+{
+    struct request request;
+    assert_int_equal(blocks_allocate(blocks, count, choice, request.extents, &request.extent_count), AREG_OK);
+    return request.extent_count;
+}
+
+static void a_request_is_split_from_an_eighth_of_free_blocks_on_or_if_the_disk_is_full(void **state)
+{
+    struct blocks *const blocks = &((struct fixture *)*state)->blocks;
+    for (unsigned i = 0; i < 8; i++) {
+        const bool has_an_eighth = i & 1;
+        const enum block_state free_state = i & 2 ? BLOCK_HOLE : BLOCK_FREED;
+        const enum block_choice choice = i & 4 ? BLOCKS_NO_HOLES : BLOCKS_ANY;
+        const uint32_t count = 9 + has_an_eighth;
+        const bool is_split = choice == BLOCKS_ANY ? has_an_eighth : free_state == BLOCK_FREED;
+        scatter(blocks, 10 * BLOCK_SLACK_SHARE, count, free_state);
+        assert_int_equal(runs_taken(blocks, count, choice), is_split ? count : 1);
+        assert_int_equal(blocks->end, 10 * BLOCK_SLACK_SHARE + (is_split ? 0 : count));
+    }
+}
+
+static void a_split_that_fails_leaves_holes_as_holes_and_spare_blocks_spare(void **state)
+{
+    struct blocks *const blocks = &((struct fixture *)*state)->blocks;
+    for (enum block_state free_state = BLOCK_HOLE; free_state <= BLOCK_FREED; free_state += 2) {
+        scatter(blocks, 200, 50, free_state);
+        blocks_free(blocks, (struct extent){.block = 150, .count = 20}, free_state);
+        assert_int_equal(runs_taken(blocks, 20 + EXTENT_COUNT_MAX, BLOCKS_ANY), 1);
+        assert_int_equal(blocks->spare, free_state == BLOCK_FREED ? 70 : 0);
+        assert_int_equal(blocks->used, 130 + 20 + EXTENT_COUNT_MAX);
+        assert_int_equal(runs_taken(blocks, 20, BLOCKS_ANY), 1);
+        assert_int_equal(blocks->end, 200 + 20 + EXTENT_COUNT_MAX);
+    }
+}
+
+static void a_step_without_memory_changes_nothing_and_known_groups_need_none(void **state)
+{
+    struct blocks *const blocks = &((struct fixture *)*state)->blocks;
+    struct request request;
+    memory_fail(1, true);
+    assert_int_equal(blocks_allocate(blocks, 1, BLOCKS_ANY, request.extents, &request.extent_count), AREG_ENOMEM);
+    memory_calm();
+    assert_int_equal(runs_taken(blocks, 10, BLOCKS_ANY), 1);
+    memory_fail(1, true);
+    const uint32_t group = BLOCK_GROUP_COUNT;
+    assert_int_equal(blocks_allocate(blocks, group, BLOCKS_ANY, request.extents, &request.extent_count), AREG_ENOMEM);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = group, .count = 1}), AREG_ENOMEM);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = (uint64_t)group << 32, .count = 1}), AREG_ECORRUPT);
+    assert_int_equal(blocks_add_spare(blocks, 10, group + 1), AREG_ENOMEM);
+    assert_true(blocks->used == 10 && blocks->spare == 0 && blocks->end == 10);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = group - 1, .count = 2}), AREG_ECORRUPT);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = group - 1, .count = 1}), AREG_OK);
+    memory_calm();
+}
+
+static void one_call_takes_a_bounded_number_of_runs_and_the_next_one_the_rest(void **state)
+{
+    struct fixture *const fixture = *state;
+    scatter(&fixture->blocks, BLOCK_GROUP_COUNT, IDLE_RUN_COUNT_MAX + 5, BLOCK_IDLE);
+    assert_int_equal(reclaim(fixture, 0, NO_LIMITS), IDLE_RUN_COUNT_MAX);
+    assert_int_equal(reclaim(fixture, 0, NO_LIMITS), 5);
+}
+
+static void in_a_file_of_many_gib_one_call_reads_64_gib_and_the_next_one_continues(void **state)
+{
+    enum { READ_COUNT = 512, GROUP_COUNT = READ_COUNT + 10 };
+    static struct idle_runs runs;
+    struct blocks *const blocks = &((struct fixture *)*state)->blocks;
+    for (uint64_t i = 0; i < GROUP_COUNT; i++) {
+        const struct extent extent = {.block = i * BLOCK_GROUP_COUNT, .count = 2};
+        assert_int_equal(blocks_claim(blocks, extent), AREG_OK);
+        if (i != GROUP_COUNT - 2) /* A group without spare blocks is not read. */
+            blocks_free(blocks, extent, BLOCK_IDLE);
+    }
+    blocks_take_idle(blocks, 0, (struct idle_limits){.group_min = 10}, &runs);
+    assert_int_equal(runs.count, READ_COUNT - 1);
+    assert_int_equal(runs.at[0].block, (uint64_t)(GROUP_COUNT - 1) * BLOCK_GROUP_COUNT);
+    blocks_free(blocks, runs.at[0], BLOCK_IDLE);
+    blocks_take_idle(blocks, 0, NO_LIMITS, &runs);
+    assert_int_equal(runs.count, 9);
+    assert_int_equal(runs.at[0].block, 8 * BLOCK_GROUP_COUNT);
+    blocks_take_idle(blocks, 0, NO_LIMITS, &runs);
+    assert_int_equal(runs.count, 2);
+}
+
+/* ---------------------------------------------------------------- the state of each block */
+
+/* All blocks of the first group are used, but for its last ones. So requests meet the border of two groups. */
+enum { WINDOW_BEGIN = BLOCK_GROUP_COUNT - 256, WINDOW_COUNT = 1024, WINDOW_BORDER = 256, SPARE = BLOCK_FREED };
+
+/** Blocks count from WINDOW_BEGIN. */
+struct window {
+    struct blocks blocks;
+    uint8_t states[WINDOW_COUNT]; /* BLOCK_HOLE, SPARE or BLOCK_USED */
+    uint64_t freed_ns[WINDOW_COUNT];
+    uint64_t now_ns;
+};
+
+static unsigned window_count(const struct window *window, uint64_t begin, uint64_t count, uint8_t state)
+{
+    unsigned found = 0;
+    for (uint64_t i = begin; i < begin + count; i++)
+        found += window->states[i] == state;
+    return found;
+}
+
+static void window_set(struct window *window, uint64_t begin, uint64_t count, uint8_t state)
+{
+    assert_true(begin + count <= WINDOW_COUNT);
+    for (uint64_t i = begin; i < begin + count; i++) {
+        window->states[i] = state;
+        window->freed_ns[i] = window->now_ns;
+    }
+}
+
+/** A unit has space on the disk as a whole, or not at all. */
+static void window_fill_units(struct window *window)
+{
+    const uint32_t unit_count = window->blocks.unit_count;
+    for (uint32_t i = 0; i < WINDOW_COUNT; i++)
+        if (window->states[i] == BLOCK_HOLE &&
+            window_count(window, i - i % unit_count, unit_count, BLOCK_HOLE) < unit_count)
+            window_set(window, i, 1, SPARE);
+}
+
+/** The first run below the end and within one group; WINDOW_COUNT if there is none. */
+static uint64_t window_find(const struct window *window, uint32_t count, uint8_t state)
+{
+    for (uint64_t i = 0, length = 0; WINDOW_BEGIN + i < window->blocks.end; i++) {
+        length = window->states[i] != state ? 0 : i == WINDOW_BORDER ? 1 : length + 1;
+        if (length == count)
+            return i + 1 - count;
+    }
+    return WINDOW_COUNT;
+}
+
+/** Where a request goes that lets the file grow. */
+static uint64_t window_end_for(const struct window *window, uint32_t count)
+{
+    uint64_t at = window->blocks.end - WINDOW_BEGIN;
+    while (at > 0 && at != WINDOW_BORDER && window->states[at - 1] == SPARE)
+        at--;
+    return at < WINDOW_BORDER && at + count > WINDOW_BORDER ? WINDOW_BORDER : at;
+}
+
+static void window_allocate(struct window *window, uint32_t count, enum block_choice choice)
+{
+    struct request request;
+    const uint64_t end = window->blocks.end - WINDOW_BEGIN;
+    const uint64_t spare_at = window_find(window, count, SPARE);
+    const uint64_t hole_at = choice == BLOCKS_ANY ? window_find(window, count, BLOCK_HOLE) : WINDOW_COUNT;
+    const uint64_t whole_at = spare_at < WINDOW_COUNT  ? spare_at
+                              : hole_at < WINDOW_COUNT ? hole_at
+                                                       : window_end_for(window, count);
+    assert_int_equal(blocks_allocate(&window->blocks, count, choice, request.extents, &request.extent_count), AREG_OK);
+    if (request.extent_count == 1) {
+        assert_int_equal(request.extents[0].block - WINDOW_BEGIN, whole_at);
+        if (whole_at > end)
+            window_set(window, end, whole_at - end, SPARE);
+    }
+    for (const struct extent *at = request.extents; at < request.extents + request.extent_count; at++) {
+        const uint64_t begin = at->block - WINDOW_BEGIN;
+        assert_int_equal(window_count(window, begin, at->count, BLOCK_USED), 0);
+        if (request.extent_count > 1) {
+            assert_true(spare_at == WINDOW_COUNT && begin + at->count <= end);
+            assert_true(window->states[begin] == SPARE || (choice == BLOCKS_ANY && hole_at == WINDOW_COUNT));
+        }
+        window_set(window, begin, at->count, BLOCK_USED);
+        blocks_fill_units(&window->blocks, *at);
+        count -= at->count;
+    }
+    assert_int_equal(count, 0);
+}
+
+static void window_reclaim(struct window *window, uint64_t spare_min)
+{
+    static struct idle_runs runs;
+    const uint32_t unit_count = window->blocks.unit_count;
+    blocks_take_idle(&window->blocks, window->now_ns, (struct idle_limits){.spare_min = spare_min}, &runs);
+    assert_true(runs.count == 0 || window->blocks.spare >= spare_min);
+    for (const struct extent *run = runs.at; run < runs.at + runs.count; run++) {
+        const uint64_t begin = run->block - WINDOW_BEGIN;
+        assert_true(run->count > 0 && run->count % unit_count == 0 && begin % unit_count == 0);
+        for (uint64_t i = begin; i < begin + run->count; i++)
+            assert_true(window->states[i] == SPARE && window->freed_ns[i] + BLOCK_IDLE_NS <= window->now_ns);
+        blocks_free(&window->blocks, *run, BLOCK_HOLE);
+        window_set(window, begin, run->count, BLOCK_HOLE);
+    }
+}
+
+/** Free used blocks, or claim others, or report them as spare. */
+static void window_change(struct window *window, struct random_source *random)
+{
+    const uint64_t begin = random_below(random, WINDOW_COUNT / 2);
+    const bool is_used = window->states[begin] == BLOCK_USED;
+    const bool is_claim = !is_used && random_below(random, 2) == 0;
+    struct extent extent = {.block = WINDOW_BEGIN + begin, .count = 1};
+    for (uint64_t more = random_below(random, is_used ? 100 : 10); more > 0; more--)
+        extent.count += (window->states[begin + extent.count] == BLOCK_USED) == is_used &&
+                        (begin + extent.count != WINDOW_BORDER || (!is_used && !is_claim));
+    if (is_used)
+        blocks_free(&window->blocks, extent, BLOCK_FREED);
+    else if (is_claim)
+        assert_int_equal(blocks_claim(&window->blocks, extent), AREG_OK);
+    else
+        assert_int_equal(blocks_add_spare(&window->blocks, extent.block, extent.block + extent.count), AREG_OK);
+    window_set(window, begin, extent.count, is_claim ? BLOCK_USED : SPARE);
+}
+
+static void window_step(struct window *window, struct random_source *random)
+{
+    const uint64_t choice = random_below(random, 10);
+    const uint32_t count = 1 + (uint32_t)random_below(random, UINT64_C(2) << random_below(random, 7));
+    window->now_ns += BLOCK_IDLE_NS / 10;
+    if (choice < 3 && window->blocks.end + count <= WINDOW_BEGIN + WINDOW_COUNT / 2)
+        window_allocate(window, count, choice == 0 ? BLOCKS_NO_HOLES : BLOCKS_ANY);
+    else if (choice < 6)
+        window_reclaim(window, choice == 5 ? count : 0);
+    else
+        window_change(window, random);
+    window_fill_units(window);
+
+    uint64_t end = WINDOW_COUNT;
+    while (end > 0 && window->states[end - 1] == BLOCK_HOLE)
+        end--;
+    assert_int_equal(blocks_end_min(&window->blocks), WINDOW_BEGIN + end);
+    assert_true(window->blocks.end >= WINDOW_BEGIN + end);
+    assert_int_equal(window->blocks.used, WINDOW_BEGIN + window_count(window, 0, WINDOW_COUNT, BLOCK_USED));
+    assert_int_equal(window->blocks.spare, window_count(window, 0, WINDOW_COUNT, SPARE));
+    if (random_below(random, 4) == 0)
+        window->blocks.end = WINDOW_BEGIN + end;
+}
+
+static void each_block_is_used_spare_or_a_hole_as_a_model_says_and_the_first_fit_is_taken(void **state)
+{
+    (void)state;
+    static struct window window;
+    struct random_source random = test_random();
+    for (unsigned round = 0; round < 30; round++) {
+        window = (struct window){.now_ns = BLOCK_IDLE_NS};
+        blocks_init(&window.blocks, round % 2 ? 4 : 1);
+        assert_int_equal(blocks_claim(&window.blocks, (struct extent){.count = WINDOW_BEGIN}), AREG_OK);
+        for (unsigned i = 0; i < 100; i++)
+            window_step(&window, &random);
+        blocks_fini(&window.blocks);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -272,6 +533,17 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_run_never_crosses_groups, setup, teardown),
         cmocka_unit_test_setup_teardown(claims_that_overlap_or_lie_nowhere_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_request_is_split_from_an_eighth_of_free_blocks_on_or_if_the_disk_is_full,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(a_split_that_fails_leaves_holes_as_holes_and_spare_blocks_spare, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_step_without_memory_changes_nothing_and_known_groups_need_none, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(one_call_takes_a_bounded_number_of_runs_and_the_next_one_the_rest, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(in_a_file_of_many_gib_one_call_reads_64_gib_and_the_next_one_continues, setup,
+                                        teardown),
+        cmocka_unit_test(each_block_is_used_spare_or_a_hole_as_a_model_says_and_the_first_fit_is_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -120,6 +120,17 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
         assert_true(slice_equal(a->entries[i].entry.lineage, b->entries[i].entry.lineage));
         assert_int_equal(a->entries[i].due_ms, b->entries[i].due_ms);
         assert_int_equal(a->entries[i].locked_due_ms, b->entries[i].locked_due_ms);
+        assert_int_equal(a->entries[i].entry.ttl_left_ms, b->entries[i].entry.ttl_left_ms);
+        assert_int_equal(a->entries[i].shared_place, b->entries[i].shared_place);
+        assert_int_equal(a->entries[i].handoffs.bits, b->entries[i].handoffs.bits);
+    }
+    assert_int_equal(a->handoff_count, b->handoff_count);
+    for (uint32_t i = 0; i < a->handoff_count; i++) {
+        assert_true(tag_equal(a->handoffs[i].entry.tag, b->handoffs[i].entry.tag));
+        assert_int_equal(a->handoffs[i].entry.fragment_checksum, b->handoffs[i].entry.fragment_checksum);
+        assert_int_equal(a->handoffs[i].fragment_bytes, b->handoffs[i].fragment_bytes);
+        assert_int_equal(a->handoffs[i].handoffs.bits, b->handoffs[i].handoffs.bits);
+        assert_int_equal(a->handoffs[i].place, b->handoffs[i].place);
     }
 }
 
@@ -136,8 +147,11 @@ static void registers_come_back_as_they_were(void **state)
         struct stored_register to;
         struct slice kept;
         struct slice record = record_make(&random, key, &from, entry_count, entry_count % 50);
+        memset(&to, 0xff, sizeof to);
         assert_int_equal(register_decode(record, &kept, &to), AREG_OK);
         expect_same(&from, &to);
+        for (const struct stored_entry *at = to.entries; at < to.entries + entry_count; at++)
+            assert_int_equal(at->payload.bytes, at->place == PLACE_INLINE ? at->fragment_bytes : 0);
         assert_true(slice_equal(kept, key.bytes > KEY_SORT_RAW_BYTES_MAX ? key : (struct slice){0}));
         slice_unref(&record);
     }
@@ -158,6 +172,9 @@ static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **s
         assert_int_equal(to.entry_count, 0);
         slice_unref(&cut);
     }
+    uint8_t longer[RECORD_PAGE_BYTES] = {0};
+    memcpy(longer, record.at, record.bytes);
+    assert_int_equal(register_decode(slice_borrow(longer, record.bytes + 1), &kept, &to), AREG_ECORRUPT);
     for (size_t bit = 0; bit < head_bytes * 8; bit++) {
         struct slice copy = slice_copy(record);
         buffer_at(copy.owner)[bit / 8] ^= (uint8_t)(1 << bit % 8);
@@ -276,6 +293,211 @@ static void extents_come_back_as_they_were(void **state)
     }
 }
 
+/* ---------------------------------------------------------------- the present layout, byte by byte */
+
+#define W "\x01\x02\x03\x04\x05\x06\x07\x08"
+#define W_NUMBER UINT64_C(0x0807060504030201)
+#define LARGEST "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"
+#define HEAD(bytes) slice_borrow(bytes, sizeof(bytes) - 1)
+
+/** The result's slices are valid until the next call. */
+static enum areg_error head_decode(struct slice head, struct stored_register *to)
+{
+    static uint8_t record[REGISTER_RECORD_BYTES_MAX];
+    struct slice kept;
+    memcpy(record + RECORD_SEAL_BYTES, head.at, head.bytes);
+    record_seal(record, head.bytes);
+    memset(to, 0xff, sizeof *to);
+    const enum areg_error error = register_decode(slice_borrow(record, RECORD_SEAL_BYTES + head.bytes), &kept, to);
+    assert_true(error == AREG_OK || (to->entry_count == 0 && to->handoff_count == 0));
+    return error;
+}
+
+static void the_layout_stays_as_releases_have_stored_it(void **state)
+{
+    (void)state;
+    // clang-format off
+    const struct slice head = HEAD(
+        "\xac"                                   /* the register's shape */
+        "\xba\x81\x01" W                         /* the entry's shape and tag */
+        W "\x0a\0\0\0\x0b\x0c"                   /* digest, checksum and sizes */
+        "\x80\x80\x80\x80\x10"                   /* place */
+        "\0\x0d\x0e"                             /* times */
+        "\x07\x04\x0f\0\0\0\x81\x80\x80\x80\x10" /* handoffs */
+        "\x01" W "\x02" W "\x03" W);             /* trimmed, confirmed, promised */
+    // clang-format on
+    const struct stored_register expected = {.trimmed = {1, W_NUMBER},
+                                             .confirmed = {2, W_NUMBER},
+                                             .promised = {3, W_NUMBER},
+                                             .entry_count = 1,
+                                             .handoff_count = 1,
+                                             .entries = {{.entry = {.tag = {129, W_NUMBER},
+                                                                    .value_digest = W_NUMBER,
+                                                                    .value_bytes = 11,
+                                                                    .fragment_checksum = 10,
+                                                                    .flags = ENTRY_DAMAGED},
+                                                          .fragment_bytes = 12,
+                                                          .handoffs = {7},
+                                                          .place = UINT64_C(1) << 32,
+                                                          .locked_due_ms = 13,
+                                                          .due_ms = 14}},
+                                             .handoffs = {{.entry = {.tag = {129, W_NUMBER}, .fragment_checksum = 15},
+                                                           .fragment_bytes = 12,
+                                                           .handoffs = {4},
+                                                           .place = (UINT64_C(1) << 32) + 1}}};
+    struct stored_register found;
+    uint8_t record[200];
+    assert_int_equal(head_decode(head, &found), AREG_OK);
+    expect_same(&found, &expected);
+    const size_t bytes = register_head_encode(slice_borrow("k", 1), &expected, record, sizeof record);
+    assert_true(slice_equal(slice_borrow(record + RECORD_SEAL_BYTES, bytes - RECORD_SEAL_BYTES), head));
+}
+
+static void fields_beyond_their_limits_are_refused(void **state)
+{
+    (void)state;
+    /* Each pair has a head at the limit, and one beyond it. */
+    const struct slice pairs[][2] = {
+        /* a varint of 11 bytes, or without an end */
+        {HEAD("\x80\0" LARGEST W), HEAD("\x80\0\x80" LARGEST W)},
+        {HEAD("\x80\0" LARGEST W), HEAD("\x80\0\xff\xff\xff\xff\xff\xff\xff\xff\xff\x80" W)},
+        /* the place */
+        {HEAD("\x80\x20\1" W "\1"), HEAD("\x80\x20\1" W "\0")},
+        {HEAD("\x80\x20\1" W "\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01"), HEAD("\x80\x20\1" W LARGEST)},
+        /* a size whose low 32 bits are harmless */
+        {HEAD("\x80\x10\1" W W "1234\1\0"), HEAD("\x80\x10\1" W W "1234\x81\x80\x80\x80\x10\0")},
+        /* handoffs without positions, and a row for a position that the entry lacks */
+        {HEAD("\x80\x08\1" W "\1\0"), HEAD("\x80\x08\1" W "\0\0")},
+        {HEAD("\x80\x08\1" W "\3\2"
+              "1234\0"),
+         HEAD("\x80\x08\1" W "\1\2"
+              "1234\0")},
+        /* a missing tag, and a missing inline fragment */
+        {HEAD("\x86\0\1" W), HEAD("\x86\0")},
+        {HEAD("\x80\x10\1" W W "1234\0\0"), HEAD("\x80\x10\1" W W "1234\0\1")},
+    };
+    struct stored_register found;
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        assert_int_equal(head_decode(pairs[i][0], &found), AREG_OK);
+        assert_int_equal(head_decode(pairs[i][1], &found), AREG_ECORRUPT);
+    }
+}
+
+/** Decode a head with a key and empty entries. Each entry has a handoff as long as there are any, the last the rest. */
+static enum areg_error counted_head_decode(size_t key_bytes, unsigned entry_count, unsigned handoff_count)
+{
+    static const uint8_t zeroes[AREG_KEY_BYTES_MAX + 1];
+    static uint8_t head[REGISTER_HEAD_BYTES_MAX];
+    struct stored_register found;
+    struct bytes_writer writer = bytes_writer_on(head, sizeof head);
+    bytes_put_u8(&writer, 0x83);
+    bytes_put_text(&writer, zeroes, key_bytes);
+    bytes_put_u8(&writer, (uint8_t)entry_count);
+    for (unsigned z = 1; z <= entry_count; z++) {
+        const unsigned row_count = z > handoff_count ? 0 : z == entry_count ? handoff_count - z + 1 : 1;
+        bytes_put_raw(&writer, (uint8_t[]){0x08, (uint8_t)z}, 2);
+        bytes_put_u64(&writer, 1);
+        bytes_put_raw(&writer, (uint8_t[]){3, (uint8_t)voters_all(row_count).bits}, 2);
+        bytes_put_raw(&writer, zeroes, (4 + 1) * (size_t)row_count);
+    }
+    return head_decode(slice_borrow(head, writer.used_bytes), &found);
+}
+
+static void counts_and_keys_beyond_their_limits_are_refused(void **state)
+{
+    (void)state;
+    for (unsigned excess = 0; excess < 2; excess++) {
+        const enum areg_error expected = excess ? AREG_ECORRUPT : AREG_OK;
+        assert_int_equal(counted_head_decode(0, ENTRY_COUNT_MAX + excess, 0), expected);
+        assert_int_equal(counted_head_decode(0, ENTRY_COUNT_MAX, HANDOFF_COUNT_MAX + excess), expected);
+        assert_int_equal(counted_head_decode(KEY_SORT_RAW_BYTES_MAX + 1 - excess, 0, 0), expected);
+        assert_int_equal(counted_head_decode(AREG_KEY_BYTES_MAX + excess, 0, 0), expected);
+    }
+}
+
+static void a_fixed_record_with_too_many_entries_is_refused(void **state)
+{
+    (void)state;
+    static uint8_t head[REGISTER_HEAD_BYTES_MAX];
+    struct stored_register found;
+    for (unsigned count = ENTRY_COUNT_MAX; count <= ENTRY_COUNT_MAX + 1; count++) {
+        struct bytes_writer writer = bytes_writer_on(head, sizeof head);
+        bytes_put_raw(&writer, (uint8_t[1 + 2 + 2 * 16]){1}, 1 + 2 + 2 * 16);
+        bytes_put_u16(&writer, (uint16_t)count);
+        for (uint64_t z = 1; z <= count; z++) {
+            tag_put(&writer, (struct tag){z, 1});
+            bytes_put_raw(&writer, (uint8_t[8 + 4 + 4 + 1 + 4]){0}, 8 + 4 + 4 + 1 + 4);
+            bytes_put_u64(&writer, z);
+        }
+        assert_int_equal(head_decode(slice_borrow(head, writer.used_bytes), &found),
+                         count > ENTRY_COUNT_MAX ? AREG_ECORRUPT : AREG_OK);
+    }
+}
+
+static void an_entry_that_is_nearly_empty_keeps_its_fields(void **state)
+{
+    (void)state;
+    for (unsigned field = 0; field < 4; field++) {
+        const struct stored_register from = {
+            .entry_count = 1,
+            .entries = {{.entry = {.tag = {1, 1},
+                                   .value_digest = checksum_value((struct slice){0}) + (field == 0),
+                                   .value_bytes = field == 1,
+                                   .fragment_checksum = field == 2},
+                         .fragment_bytes = field == 3,
+                         .place = 1}}};
+        expect_size(&from, 30);
+    }
+}
+
+static void the_largest_head_fits_its_bound_and_comes_back_with_its_handoffs(void **state)
+{
+    (void)state;
+    static const uint8_t key[AREG_KEY_BYTES_MAX];
+    struct random_source random = test_random();
+    const uint64_t large = UINT64_MAX - 100;
+    struct stored_register from = {.trimmed = {large, 1}, .confirmed = {large, 2}, .promised = {large, 3}};
+    struct stored_register to;
+    for (uint32_t i = 0; i < ENTRY_COUNT_MAX; i++) {
+        struct stored_entry *const entry = &from.entries[from.entry_count++];
+        *entry = (struct stored_entry){.entry = {.tag = {large + 1 + i, 1}, .value_bytes = AREG_VALUE_BYTES_MAX},
+                                       .fragment_bytes = AREG_VALUE_BYTES_MAX,
+                                       .handoffs = {UINT32_MAX},
+                                       .place = large,
+                                       .due_ms = large,
+                                       .locked_due_ms = large - 1};
+        for (unsigned position = MEMBER_COUNT_MAX - 2; position < MEMBER_COUNT_MAX && i % 2; position++)
+            from.handoffs[from.handoff_count++] =
+                (struct stored_entry){.entry = {.tag = entry->entry.tag, .fragment_checksum = i + position},
+                                      .fragment_bytes = entry->fragment_bytes,
+                                      .handoffs = voters_only(position),
+                                      .place = large + position};
+    }
+    struct slice kept;
+    struct slice record = record_of(&random, slice_borrow(key, sizeof key), &from);
+    assert_int_equal(register_decode(record, &kept, &to), AREG_OK);
+    expect_same(&to, &from);
+    assert_int_equal(register_key_kept(record).bytes, sizeof key);
+    slice_unref(&record);
+}
+
+static void extents_that_are_none_too_many_or_cut_off_are_refused_although_their_seal_is_right(void **state)
+{
+    (void)state;
+    uint8_t record[EXTENTS_RECORD_BYTES_MAX + 12] = {0};
+    struct extent extents[EXTENT_COUNT_MAX + 1];
+    for (size_t bytes = 0; bytes <= sizeof record - RECORD_SEAL_BYTES; bytes++) {
+        uint32_t count;
+        const bool is_possible = bytes > 0 && bytes % 12 == 0 && bytes / 12 <= EXTENT_COUNT_MAX;
+        record_seal(record, bytes);
+        assert_int_equal(extents_decode(slice_borrow(record, RECORD_SEAL_BYTES + bytes), extents, &count),
+                         is_possible ? AREG_OK : AREG_ECORRUPT);
+        record[0] ^= 1;
+        assert_int_equal(extents_decode(slice_borrow(record, RECORD_SEAL_BYTES + bytes), extents, &count),
+                         AREG_ECORRUPT);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -287,8 +509,17 @@ int main(void)
         cmocka_unit_test(extents_come_back_as_they_were),
     };
     static const char *const NAMES[] = {"plain", "decided", "plain, fixed", "decided, fixed"};
-    const struct CMUnitTest sizes[] = {cmocka_unit_test(a_register_at_rest_has_a_small_record)};
-    int failed_count = cmocka_run_group_tests(sizes, NULL, NULL);
+    const struct CMUnitTest layout[] = {
+        cmocka_unit_test(a_register_at_rest_has_a_small_record),
+        cmocka_unit_test(the_layout_stays_as_releases_have_stored_it),
+        cmocka_unit_test(fields_beyond_their_limits_are_refused),
+        cmocka_unit_test(counts_and_keys_beyond_their_limits_are_refused),
+        cmocka_unit_test(a_fixed_record_with_too_many_entries_is_refused),
+        cmocka_unit_test(an_entry_that_is_nearly_empty_keeps_its_fields),
+        cmocka_unit_test(the_largest_head_fits_its_bound_and_comes_back_with_its_handoffs),
+        cmocka_unit_test(extents_that_are_none_too_many_or_cut_off_are_refused_although_their_seal_is_right),
+    };
+    int failed_count = cmocka_run_group_tests(layout, NULL, NULL);
     for (unsigned i = 0; i < 4; i++) {
         is_decided = i % 2;
         is_fixed = i / 2;

@@ -3,6 +3,7 @@
  */
 #include "bench.h"
 #include "model.h"
+#include "samples.h"
 #include "tests/unit/seed.h"
 
 #include "codec/checksum.h"
@@ -471,6 +472,177 @@ static void a_scan_stops_when_it_is_told_to(void **state)
     store_abort(txn);
 }
 
+static void a_fragment_is_inline_as_long_as_it_is_small_and_its_record_fits_a_page(void **state)
+{
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    for (uint32_t excess = 0; excess < 2; excess++) {
+        struct stored_register now = {0};
+        sample_add(&now, 1, FRAGMENT_INLINE_BYTES_MAX + 1);
+        sample_add(&now, 2, FRAGMENT_INLINE_BYTES_MAX);
+        sample_add(&now, 3, 0);
+        const size_t used_bytes = register_head_bytes_max(text_slice("k"), &now) + FRAGMENT_INLINE_BYTES_MAX;
+        now.entry_count--;
+        sample_add(&now, 3, (uint32_t)(RECORD_PAGE_BYTES - used_bytes) + excess);
+        sample_put(txn, 1, "k", &now);
+        sample_get(txn, 1, "k", &now);
+        assert_true(now.entries[0].place != PLACE_INLINE && now.entries[1].place == PLACE_INLINE);
+        assert_int_equal(now.entries[2].place == PLACE_INLINE, excess == 0);
+    }
+
+    /* Once the head alone fills the page, only empty fragments stay inline. */
+    struct stored_register now;
+    static struct lineage lineages[ENTRY_COUNT_MAX];
+    sample_get(txn, 1, "k", &now);
+    for (uint32_t i = now.entry_count; i < ENTRY_COUNT_MAX; i++)
+        sample_set_ttl(sample_add(&now, 1 + i, 0), &lineages[i], 1);
+    sample_put(txn, 1, "k", &now);
+    sample_get(txn, 1, "k", &now);
+    for (uint32_t i = 0; i < now.entry_count; i++)
+        assert_int_equal(now.entries[i].place == PLACE_INLINE, now.entries[i].fragment_bytes == 0);
+    sample_expect_fragments(txn, &now);
+    store_check_invariants(txn);
+    store_abort(txn);
+}
+
+static void a_fragment_with_another_checksum_size_or_place_is_corrupt(void **state)
+{
+    static const uint32_t sizes[] = {0, SAMPLE_INLINE_BYTES, SAMPLE_OUTSIDE_BYTES, SAMPLE_BYTES_MAX};
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    for (size_t i = 0; i < 4; i++) {
+        struct stored_register found;
+        struct slice fragment;
+        sample_put_one(txn, 1, "k", sizes[i]);
+        sample_get(txn, 1, "k", &found);
+        assert_int_equal(store_fragment_get(txn, &found.entries[0], &fragment), AREG_OK);
+        assert_int_equal(fragment.owner == NULL, sizes[i] == 0);
+        assert_true(sizes[i] <= PIECE_BYTES_MAX || (uintptr_t)fragment.at % DIRECT_ALIGNMENT_BYTES == 0);
+        slice_unref(&fragment);
+        for (unsigned flaw = 0; flaw < (sizes[i] > FRAGMENT_INLINE_BYTES_MAX ? 3 : 1); flaw++) {
+            struct stored_entry wrong = found.entries[0];
+            wrong.entry.fragment_checksum ^= flaw == 0 ? UINT32_C(1) << 31 : 0;
+            wrong.fragment_bytes += flaw == 1 ? BLOCK_BYTES : 0;
+            wrong.place += flaw == 2 ? 4 * GIB : 0;
+            fragment = text_slice("stale");
+            assert_int_equal(store_fragment_verify(txn, &wrong), AREG_ECORRUPT);
+            assert_int_equal(store_fragment_get(txn, &wrong, &fragment), AREG_ECORRUPT);
+            assert_int_equal(fragment.bytes, 0);
+        }
+    }
+    assert_int_equal(store_fragment_verify(txn, &(struct stored_entry){.place = 99}), AREG_OK);
+    struct fragment_probe probes[2] = {{.place = 99, .fragment_bytes = 1, .is_intact = true}, {.is_intact = true}};
+    store_fragments_probe(txn, probes, 1);
+    assert_true(!probes[0].is_intact && probes[1].is_intact);
+    store_abort(txn);
+}
+
+static void a_register_that_is_not_there_is_empty(void **state)
+{
+    struct stored_register found;
+    memset(&found, 0xff, sizeof found);
+    struct store_txn *const txn = bench_begin(*state, STORE_READ);
+    assert_int_equal(store_register_get(txn, 1, text_slice("k"), &found), AREG_ENOTFOUND);
+    assert_true(tag_is_zero(found.trimmed) && tag_is_zero(found.confirmed) && tag_is_zero(found.promised));
+    assert_true(found.entry_count == 0 && found.handoff_count == 0);
+    store_abort(txn);
+}
+
+struct listing {
+    unsigned intact_count;
+    unsigned corrupt_count;
+    bool has_gap;
+};
+
+static bool listing_add(struct slice key, const struct stored_register *found, void *arg)
+{
+    struct listing *const listing = arg;
+    assert_true(key_is_valid(key));
+    listing->intact_count += found != NULL;
+    listing->corrupt_count += found == NULL;
+    return true;
+}
+
+static void expect_listing(struct store_txn *txn, unsigned intact_count, unsigned corrupt_count, bool has_gap)
+{
+    const struct slice none = {0};
+    struct listing listing = {.has_gap = !has_gap};
+    assert_int_equal(store_register_list(txn, 1, none, none, listing_add, &listing, &listing.has_gap), AREG_OK);
+    assert_int_equal(listing.intact_count, intact_count);
+    assert_int_equal(listing.corrupt_count, corrupt_count);
+    assert_int_equal(listing.has_gap, has_gap);
+}
+
+static void a_record_under_the_wrong_kind_of_key_is_corrupt_and_is_skipped_if_its_key_is_unknown(void **state)
+{
+    char long_key[KEY_SORT_BYTES_MAX + 1] = "";
+    struct key_sort_form form;
+    struct stored_register found;
+    memset(long_key, 'l', KEY_SORT_BYTES_MAX);
+    key_sort_form(text_slice(long_key), &form);
+    const struct slice long_form = slice_borrow(form.at, form.bytes);
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    sample_put_one(txn, 2, long_key, 1);
+    sample_put_one(txn, 2, "short", 1);
+    sample_put_one(txn, 1, "intact", 1);
+    const struct slice long_record = raw_get(txn, raw_register_key(2, long_form));
+    const struct slice short_record = raw_get(txn, raw_register_key(2, text_slice("short")));
+    expect_listing(txn, 1, 0, false);
+
+    raw_put(txn, raw_register_key(1, text_slice("short")), long_record);
+    assert_int_equal(store_register_get(txn, 1, text_slice("short"), &found), AREG_ECORRUPT);
+    assert_int_equal(found.entry_count, 0);
+    assert_int_equal(store_register_put(txn, 1, text_slice("short"), &found), AREG_ECORRUPT);
+    raw_put(txn, raw_register_key(1, long_form), long_record);
+    raw_damage(txn, raw_register_key(1, long_form));
+    expect_listing(txn, 1, 2, false);
+
+    raw_put(txn, raw_register_key(1, long_form), short_record);
+    expect_listing(txn, 1, 1, true);
+    raw_delete(txn, raw_register_key(1, long_form));
+    raw_put(txn, raw_register_key(1, (struct slice){0}), short_record);
+    expect_listing(txn, 1, 1, true);
+    raw_delete(txn, raw_register_key(1, (struct slice){0}));
+    form.at[form.bytes - 1] ^= 1;
+    raw_put(txn, raw_register_key(1, long_form), long_record);
+    raw_damage(txn, raw_register_key(1, long_form));
+    expect_listing(txn, 1, 1, true);
+    store_abort(txn);
+}
+
+static void records_that_scans_skip_are_deleted_with_their_fragments_and_only_in_their_slot(void **state)
+{
+    char long_key[AREG_KEY_BYTES_MAX + 1] = "";
+    struct key_sort_form form;
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    sample_put_one(txn, 2, "k", SAMPLE_OUTSIDE_BYTES);
+    for (int i = 0; i < 3; i++) {
+        memset(long_key, 'a' + i, AREG_KEY_BYTES_MAX);
+        key_sort_form(text_slice(long_key), &form);
+        sample_put_one(txn, 1, long_key, SAMPLE_OUTSIDE_BYTES);
+        raw_put(txn, raw_register_key(1, slice_borrow(form.at, form.bytes)), text_slice("no record"));
+    }
+    expect_listing(txn, 0, 0, true);
+    assert_int_equal(store_register_delete_hidden(txn, 1), AREG_OK);
+    expect_listing(txn, 0, 0, false);
+    assert_int_equal(stats_of(txn).register_count, 1);
+    store_check_invariants(txn);
+    store_abort(txn);
+}
+
+static void a_key_that_is_longer_than_any_that_the_store_writes_ends_a_walk(void **state)
+{
+    static const uint8_t zeroes[STORE_TIMER_ID_BYTES_MAX + 2];
+    const struct slice none = {0};
+    for (size_t excess = 0; excess <= 2; excess++) {
+        struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+        raw_put(txn, raw_register_key(1, slice_borrow(zeroes, STORE_TIMER_ID_BYTES_MAX + excess)),
+                text_slice("no record"));
+        assert_int_equal(store_register_scan(txn, 1, none, none, listing_add, &(struct listing){0}),
+                         excess == 0 ? AREG_OK : AREG_ECORRUPT);
+        assert_int_equal(store_register_delete_hidden(txn, 1), excess < 2 ? AREG_OK : AREG_ECORRUPT);
+        store_abort(txn);
+    }
+}
+
 /* ---------------------------------------------------------------- main */
 
 int main(void)
@@ -485,6 +657,12 @@ int main(void)
         BENCH_CASES(attributes_stay_with_their_entries),
         BENCH_CASES(timers_follow_their_entries_through_a_restart),
         BENCH_CASES(a_scan_stops_when_it_is_told_to),
+        MEMORY_CASE(a_fragment_is_inline_as_long_as_it_is_small_and_its_record_fits_a_page),
+        BENCH_CASES(a_fragment_with_another_checksum_size_or_place_is_corrupt),
+        MEMORY_CASE(a_register_that_is_not_there_is_empty),
+        MEMORY_CASE(a_record_under_the_wrong_kind_of_key_is_corrupt_and_is_skipped_if_its_key_is_unknown),
+        MEMORY_CASE(records_that_scans_skip_are_deleted_with_their_fragments_and_only_in_their_slot),
+        MEMORY_CASE(a_key_that_is_longer_than_any_that_the_store_writes_ends_a_walk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

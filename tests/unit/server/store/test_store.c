@@ -3,6 +3,7 @@
  */
 #include "bench.h"
 #include "model.h"
+#include "samples.h"
 #include "tests/unit/seed.h"
 
 #include "server/store/backend.h"
@@ -515,6 +516,119 @@ static void a_promise_is_stored_with_its_register(void **state)
     store_abort(txn);
 }
 
+static enum areg_error host_record_get(struct store_txn *txn, enum host_key_kind kind)
+{
+    uint64_t numbers[MEMBER_COUNT_MAX];
+    switch (kind) {
+    case HOST_KEY_SLOT:
+        return store_config_find(txn, id_of(1), &(uint32_t){0});
+    case HOST_KEY_ACCEPTOR:
+        return store_acceptor_get(txn, 1, &(struct acceptor){0});
+    case HOST_KEY_TRANSFER:
+        return store_transfer_get(txn, 1, &(struct stored_transfer){0});
+    case HOST_KEY_INCARNATIONS:
+        return store_incarnations_get(txn, 1, numbers);
+    case HOST_KEY_TOMBSTONES:
+        return store_tombstones_get(txn, 1, numbers);
+    default:
+        return store_ceiling_get(txn, 1, numbers);
+    }
+}
+
+static void records_of_impossible_sizes_are_refused_although_their_seal_is_right(void **state)
+{
+    static const uint8_t zeroes[MEMBER_COUNT_MAX * 8 + 1];
+    static const struct {
+        enum host_key_kind kind;
+        unsigned bytes;
+        bool ends_in_descriptor;
+    } rows[] = {{HOST_KEY_SLOT, 4, false},       {HOST_KEY_ACCEPTOR, 32, true},
+                {HOST_KEY_TRANSFER, 43, true},   {HOST_KEY_INCARNATIONS, MEMBER_COUNT_MAX * 8, false},
+                {HOST_KEY_TOMBSTONES, 8, false}, {HOST_KEY_CEILING, 8, false}};
+    const struct config_id id = id_of(1);
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const enum host_key_kind kind = rows[i].kind;
+        const struct raw_key key =
+            kind == HOST_KEY_SLOT ? raw_host_key(kind, slice_borrow(id.bytes, sizeof id.bytes)) : raw_slot_key(kind, 1);
+        for (size_t bytes = 0; bytes <= rows[i].bytes + 1; bytes++) {
+            const bool is_possible = bytes == rows[i].bytes || (bytes > rows[i].bytes && rows[i].ends_in_descriptor);
+            raw_put_sealed(txn, key, slice_borrow(zeroes, bytes));
+            assert_int_equal(host_record_get(txn, kind), is_possible ? AREG_OK : AREG_ECORRUPT);
+        }
+        raw_put(txn, key, slice_borrow(zeroes, RECORD_SEAL_BYTES - 1));
+        assert_int_equal(host_record_get(txn, kind), AREG_ECORRUPT);
+    }
+    for (uint8_t status = 0; status <= LINK_FINALIZED + 1; status++) {
+        raw_put_sealed(txn, raw_slot_key(HOST_KEY_LINK, 1), slice_borrow(&status, 1));
+        assert_int_equal(store_link_get(txn, 1, &(struct link){0}),
+                         status == LINK_PENDING || status == LINK_FINALIZED ? AREG_OK : AREG_ECORRUPT);
+    }
+    struct slice order;
+    assert_int_equal(store_rescue_order_put(txn, 1, text("order")), AREG_OK);
+    raw_damage(txn, raw_slot_key(HOST_KEY_RESCUE_ORDER, 1));
+    assert_int_equal(store_rescue_order_get(txn, 1, &order), AREG_ECORRUPT);
+    assert_int_equal(order.bytes, 0);
+    store_abort(txn);
+}
+
+static void a_walk_refuses_keys_that_the_store_cannot_have_written(void **state)
+{
+    char longest[META_NAME_BYTES_MAX + 1] = "";
+    char name[META_NAME_BYTES_MAX] = "";
+    struct slice descriptor;
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    memset(longest, 'l', META_NAME_BYTES_MAX - 1);
+    assert_int_equal(store_meta_put(txn, longest, text("v")), AREG_OK);
+    assert_int_equal(store_meta_next(txn, "l", name), AREG_OK);
+    assert_string_equal(name, longest);
+    longest[META_NAME_BYTES_MAX - 1] = 'l';
+    raw_put_sealed(txn, raw_host_key(HOST_KEY_META, text(longest)), text("v"));
+    assert_int_equal(store_meta_next(txn, "l", name), AREG_ECORRUPT);
+    name[0] = 0;
+    raw_put_sealed(txn, raw_host_key(HOST_KEY_META, slice_borrow("n\0n", 3)), text("v"));
+    assert_int_equal(store_meta_next(txn, "n", name), AREG_ECORRUPT);
+    raw_put_sealed(txn, raw_host_key(HOST_KEY_DESCRIPTOR, text("12345")), text("v"));
+    assert_int_equal(store_config_next(txn, &(uint32_t){0}, &descriptor), AREG_ECORRUPT);
+    store_abort(txn);
+}
+
+static void slots_ceilings_and_ballots_keep_all_their_bits(void **state)
+{
+    const uint64_t large = UINT64_C(0x8102030405060708);
+    const struct acceptor put = {.promised = {large, large + 1}, .accepted = {large + 2, large + 3}};
+    struct acceptor acceptor;
+    struct stored_transfer transfer = {.progress.stuck_count = 0x81020304};
+    struct slice descriptor;
+    uint64_t ceiling_z;
+    uint32_t slot;
+    struct store_txn *txn = bench_begin(*state, STORE_WRITE);
+    txn->state.slot_next = 0x81020304;
+    assert_int_equal(store_config_put(txn, id_of(1), (struct slice){0}, &slot), AREG_OK);
+    assert_int_equal(store_ceiling_get(txn, slot, &ceiling_z), AREG_ENOTFOUND);
+    assert_int_equal(store_ceiling_put(txn, slot, large), AREG_OK);
+    assert_int_equal(store_acceptor_put(txn, slot, &put), AREG_OK);
+    assert_int_equal(store_transfer_put(txn, slot, &transfer), AREG_OK);
+    bench_commit(txn);
+    bench_reopen(*state);
+
+    txn = bench_begin(*state, STORE_WRITE);
+    slot = 0x80ffffff;
+    assert_int_equal(store_config_next(txn, &slot, &descriptor), AREG_OK);
+    assert_int_equal(slot, 0x81020304);
+    assert_int_equal(store_config_find(txn, id_of(1), &slot), AREG_OK);
+    assert_int_equal(store_ceiling_get(txn, slot, &ceiling_z), AREG_OK);
+    assert_int_equal(ceiling_z, large);
+    assert_int_equal(store_acceptor_get(txn, slot, &acceptor), AREG_OK);
+    assert_memory_equal(&acceptor.promised, &put.promised, sizeof put.promised);
+    assert_memory_equal(&acceptor.accepted, &put.accepted, sizeof put.accepted);
+    assert_int_equal(store_transfer_get(txn, slot, &transfer), AREG_OK);
+    assert_true(transfer.progress.stuck_count == 0x81020304 && !transfer.progress.is_paused);
+    assert_int_equal(store_config_delete(txn, id_of(1), slot), AREG_OK);
+    assert_int_equal(store_ceiling_get(txn, slot, &ceiling_z), AREG_ENOTFOUND);
+    store_abort(txn);
+}
+
 /* ---------------------------------------------------------------- main */
 
 int main(void)
@@ -536,6 +650,9 @@ int main(void)
         BENCH_CASES(rotten_records_are_noticed),
         BENCH_CASES(a_quota_bounds_what_is_stored_and_can_be_changed_at_any_time),
         BENCH_CASES(an_aborted_transaction_leaves_no_trace_in_the_figures),
+        MEMORY_CASE(records_of_impossible_sizes_are_refused_although_their_seal_is_right),
+        MEMORY_CASE(a_walk_refuses_keys_that_the_store_cannot_have_written),
+        BENCH_CASES(slots_ceilings_and_ballots_keep_all_their_bits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #define MIB (UINT64_C(1) << 20)
+#define GIB (UINT64_C(1) << 30)
 #define PLENTY (UINT64_C(1) << 40)
 
 struct room {
@@ -181,6 +182,55 @@ static void a_disk_whose_space_is_unknown_has_no_room(void **state)
     expect_room(txn, 1, STORE_ROOM_NONE);
 }
 
+static void space_beyond_4_gib_counts_in_full(void **state)
+{
+    (void)state;
+    struct room room;
+    struct usage usage = {.used_bytes = 50 * GIB, .disk_free_bytes = 101 * GIB};
+    expect_free(begin(&room, 0, 30 * GIB, usage), 71 * GIB, STORE_LIMIT_DISK);
+    expect_free(begin(&room, 60 * GIB, 0, usage), 10 * GIB, STORE_LIMIT_QUOTA);
+    expect_free(begin(&room, 48 * GIB, 0, usage), 0, STORE_LIMIT_QUOTA);
+    expect_most(store_has_disk_room, &room.txn, 101 * GIB - MIB);
+    expect_most(store_has_room_to_compact, begin(&room, 0, 30 * GIB, usage), 86 * GIB);
+    expect_room(begin(&room, 50 * GIB, 0, usage), 5 * MIB, STORE_ROOM_TO_FINISH);
+    expect_room(&room.txn, 4 * GIB, STORE_ROOM_NONE);
+    usage.growth_bytes = 9 * GIB;
+    expect_free(begin(&room, 0, 0, usage), 9 * GIB, STORE_LIMIT_FILE_SIZE);
+    usage = (struct usage){.reusable_bytes = 20 * GIB,
+                           .spare_page_bytes = 4 * GIB,
+                           .free_block_bytes = 20 * GIB,
+                           .scattered_bytes = 6 * GIB};
+    expect_free(begin(&room, 0, 0, usage), 14 * GIB - 2 * MIB, STORE_LIMIT_DISK);
+}
+
+static void of_equal_limits_the_quota_is_named_first_and_the_file_size_last(void **state)
+{
+    (void)state;
+    struct room room;
+    const struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB, .growth_bytes = 70 * MIB};
+    expect_free(begin(&room, 120 * MIB, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_QUOTA);
+    expect_free(begin(&room, 120 * MIB + 1, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_DISK);
+}
+
+static void the_figures_are_those_of_the_backend(void **state)
+{
+    (void)state;
+    struct room room;
+    struct store_stats stats;
+    struct usage usage = {.used_bytes = 7 * GIB, .index_bytes = 5 * GIB, .file_bytes = 9 * GIB};
+    for (unsigned i = 0; i < 2; i++) {
+        usage.disk_free_bytes = (i ? 30 : 20) * GIB;
+        usage.growth_bytes = (i ? 20 : 30) * GIB;
+        begin(&room, 11 * GIB, 0, usage);
+        room.store.checkpoint_count = 3;
+        room.store.is_stalled = i;
+        assert_int_equal(store_stats_get(&room.txn, &stats), AREG_OK);
+        assert_true(stats.used_bytes == 7 * GIB && stats.index_bytes == 5 * GIB && stats.file_bytes == 9 * GIB);
+        assert_true(stats.quota_bytes == 11 * GIB && stats.disk_free_bytes == 20 * GIB);
+        assert_true(stats.checkpoint_count == 3 && stats.is_checkpoint_stalled == i);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +243,9 @@ int main(void)
         cmocka_unit_test(a_replacement_needs_room_on_the_disk_unless_it_fits_its_record),
         cmocka_unit_test(free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_record),
         cmocka_unit_test(a_disk_whose_space_is_unknown_has_no_room),
+        cmocka_unit_test(space_beyond_4_gib_counts_in_full),
+        cmocka_unit_test(of_equal_limits_the_quota_is_named_first_and_the_file_size_last),
+        cmocka_unit_test(the_figures_are_those_of_the_backend),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
  */
 #include "server/store/treap.h"
 
+#include "comparisons.h"
+#include "tests/fault/memory.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -90,10 +92,71 @@ static void snapshots_stay_as_they_are_whatever_is_done_to_the_map(void **state)
     treap_fini(&map);
 }
 
+/** The number of nodes on the way to a key. */
+static uint64_t depth_of(struct treap map, struct slice key)
+{
+    struct slice value;
+    comparison_count = 0;
+    assert_true(treap_get(map, key, &value));
+    return comparison_count;
+}
+
+static void its_form_is_flat_and_depends_on_its_keys_alone(void **state)
+{
+    (void)state;
+    enum { COUNT = 1000, STEP = 3 };
+    uint8_t at[2];
+    struct slice value;
+    struct treap ascending = {0};
+    struct treap thinned = {0};
+    for (unsigned i = 0; i < COUNT; i++) {
+        assert_true(i % STEP != 0 || treap_put(&ascending, key_of(i, at), 0));
+        assert_non_null(treap_put(&thinned, key_of(COUNT - 1 - i, at), 0));
+    }
+    for (unsigned i = 0; i < COUNT; i++)
+        assert_true(i % STEP == 0 || treap_remove(&thinned, key_of(i, at)));
+    for (unsigned i = 0; i < COUNT; i += STEP) {
+        const uint64_t depth = depth_of(ascending, key_of(i, at));
+        assert_in_range(depth, 1, 30);
+        assert_int_equal(depth_of(thinned, key_of(i, at)), depth);
+    }
+    treap_fini(&ascending);
+    treap_fini(&thinned);
+    assert_false(treap_get(thinned, key_of(0, at), &value));
+}
+
+static void a_change_without_memory_leaves_the_map_and_its_snapshot_as_they_were(void **state)
+{
+    (void)state;
+    struct random_source random = test_random();
+    const int64_t block_count = memory_blocks();
+    struct treap map = {0};
+    struct model model = {{0}};
+    for (int i = 0; i < KEY_COUNT / 4; i++)
+        change(&random, &map, &model);
+    for (unsigned index = 0; index < KEY_COUNT; index += model.values[index] ? 1 : 5) {
+        for (unsigned nth = 1, has_failed = true; has_failed; nth++) {
+            uint8_t at[2];
+            struct treap changed = treap_ref(map);
+            memory_fail(nth, false);
+            const bool is_done = model.values[index] ? treap_remove(&changed, key_of(index, at))
+                                                     : treap_put(&changed, key_of(index, at), 1) != NULL;
+            has_failed = memory_calm();
+            assert_int_equal(is_done, !has_failed);
+            expect_same(has_failed ? changed : map, &model);
+            treap_fini(&changed);
+        }
+    }
+    treap_fini(&map);
+    assert_int_equal(memory_blocks(), block_count);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(snapshots_stay_as_they_are_whatever_is_done_to_the_map),
+        cmocka_unit_test(its_form_is_flat_and_depends_on_its_keys_alone),
+        cmocka_unit_test(a_change_without_memory_leaves_the_map_and_its_snapshot_as_they_were),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
