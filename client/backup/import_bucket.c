@@ -44,7 +44,7 @@ static struct identity identity_of(struct backup *backup, const struct export_re
     __attribute__((cleanup(name_fini))) struct object_name name = {0};
     __attribute__((cleanup(slice_unref))) struct slice plain = {0};
     struct envelope envelope;
-    if (name_decode(record->value, &name) != AREG_OK || !name.has_manifest)
+    if (!object_decode_name(backup, record->value, &name) || !name.has_manifest)
         return (struct identity){0};
     struct slice label = name.manifest.label;
     if (envelope_parse(&label, 1, &envelope)) {

@@ -6,6 +6,12 @@
 
 #include <stdio.h>
 
+bool object_decode_name(struct backup *backup, struct slice value, struct object_name *name)
+{
+    const enum areg_error error = name_decode(value, name);
+    return error == AREG_ENOMEM ? backup_fail_memory(backup) : !error;
+}
+
 /* Give the paused call its next stored value. */
 static bool give(struct writes *writes, struct write *write, struct slice stored)
 {
@@ -59,8 +65,8 @@ static bool replace_broken(struct writes *writes, struct write *write, const str
     if (write->record.kind != EXPORT_PUT)
         write->refusal = "the object lacks a piece, and this file does not have its data; import the earlier exports "
                          "with --keep-existing --force";
-    else if (name_decode(write->record.value, &wanted) != AREG_OK || wanted.manifest.bytes != broken->bytes ||
-             wanted.manifest.time_ms != broken->time_ms)
+    else if (!object_decode_name(writes->backup, write->record.value, &wanted) ||
+             wanted.manifest.bytes != broken->bytes || wanted.manifest.time_ms != broken->time_ms)
         write->refusal = "the cluster has another object of this name, which lacks a piece; to take the file's, "
                          "remove it first with \"areg del\"";
     return write->refusal || object_write_start(writes, write, &broken->id);
@@ -78,7 +84,7 @@ bool object_write_unless_readable(struct writes *writes, struct write *write)
         return false;
     if (found->error == AREG_ECORRUPT && is_put)
         return replace_lost_name(writes, write);
-    if (found->error || name_decode(found->pieces[0], &present) != AREG_OK || !present.has_manifest)
+    if (found->error || !object_decode_name(backup, found->pieces[0], &present) || !present.has_manifest)
         return !is_put || object_write_start(writes, write, NULL);
     enum areg_error hole;
     if (!object_find_hole(writes->reads, get.key, &present.manifest, is_put ? CLIENT_GET : CLIENT_STAT, &hole))
@@ -162,7 +168,7 @@ bool import_object(struct importer *importer)
         import_note(importer);
     if (importer->keeps_existing ? record->kind == EXPORT_DEL : has_no_value)
         return reader_advance(reader);
-    const bool has_pieces = name_decode(record->value, &name) == AREG_OK && name.has_pieces;
+    const bool has_pieces = object_decode_name(importer->backup, record->value, &name) && name.has_pieces;
     return writes_may_move(writes, name.manifest.body) &&
            writes_add(writes, record, reader->record_offset,
                       importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO) &&

@@ -36,6 +36,8 @@ void writes_skip(struct writes *writes, enum areg_error error, struct slice key,
 void writes_skip_missing(struct writes *writes, const struct export_record *record)
 {
     enum { NAMED_COUNT_MAX = 20 };
+    if (writes->backup->error)
+        return;
     if (++writes->missing_count > NAMED_COUNT_MAX)
         writes->backup->report.skipped_count++;
     else
@@ -201,11 +203,11 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
     writes->warned_pools |= probe.error == AREG_EINVAL ? bit : 0;
 }
 
-static bool is_expected(const struct write *write, struct slice value)
+static bool is_expected(struct backup *backup, const struct write *write, struct slice value)
 {
     __attribute__((cleanup(name_fini))) struct object_name name = {0};
     if (write->record.flags & EXPORT_OBJECTS)
-        return name_decode(value, &name) == AREG_OK && name.has_manifest;
+        return object_decode_name(backup, value, &name) && name.has_manifest;
     return head_is_base(value, write->record.base);
 }
 
@@ -217,8 +219,8 @@ static bool end_check(struct writes *writes, struct write *write)
         writes_skip(writes, found->error, write->record.key, access_why(found));
     else if (found->error && found->error != AREG_ENOTFOUND && found->error != AREG_ECORRUPT)
         return access_fail(writes->backup, found, "read", write->record.key);
-    else if (found->error ||
-             (needs_value && access_join(writes->backup, found) && !is_expected(write, found->pieces[0])))
+    else if (found->error || (needs_value && access_join(writes->backup, found) &&
+                              !is_expected(writes->backup, write, found->pieces[0])))
         writes_skip_missing(writes, &write->record);
     return !writes->backup->error;
 }

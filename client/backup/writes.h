@@ -7,6 +7,8 @@
 #include "client/backup/reads.h"
 #include "core/base/pace.h"
 
+struct object_name;
+
 enum write_rule {
     WRITE_ALWAYS,
     WRITE_UNLESS_READABLE, /* keep a value that the cluster can read */
@@ -79,6 +81,8 @@ void writes_skip_missing(struct writes *writes, const struct export_record *reco
 void writes_fini(struct writes *writes);
 
 /* These are in import_object.c. */
+/** name_decode(). Also false if the value is malformed, which is no failure. */
+bool object_decode_name(struct backup *backup, struct slice value, struct object_name *name);
 /** `broken` is the object to replace although readable ones are kept; or NULL. */
 bool object_write_start(struct writes *writes, struct write *write, const struct areg_id *broken);
 /** After the GET of the name: start the call, unless the cluster has an object that can be read to its end. */
