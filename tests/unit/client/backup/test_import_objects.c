@@ -1,0 +1,229 @@
+/*
+ * The import of objects, and of the buckets of S3. import_text.h explains the notation.
+ */
+#include "import_text.h"
+
+#define LACKS_PIECES "skipped k: in pool o: the file lacks some of its pieces"
+#define ONLY_EARLIER "skipped k: in pool o: it was not written, because its value is only in an earlier export"
+
+static const struct import_case written[] = {
+    {"", "o:j={ab} o:k={abcdefghij}", "o:j={ab} o:k={abcdefghij}", .counts = "values=2"},
+    {"o:j={old} o:k={oldolder}", "o:i=- o:j=- o:k={abcde}", "o:j=- o:k={abcde}", .counts = "values=1 deleted=2"},
+    {"o:k={old}", "o:k=~old", NULL, "unchanged=1", .chain = FOLLOWS},
+    {"o:j={old} o:k={oldolder}", "o:j=- o:k={abcde} o:l={fghij}", "o:j={old} o:k={oldolder} o:l={fghij}",
+     "values=1 kept=1", .flags = KEEP},
+    {"o:k={abcd____ij}", "o:k={abcdefghij}", "o:k={abcdefghij}", "values=1", .flags = KEEP},
+    {"o:k={abcdefgh??}", "o:k={abcdefghij}", "o:k={abcdefghij}", "values=1", .flags = KEEP},
+    {"o:k=?", "o:k={abcde}", "o:k={abcde}", "values=1", .flags = KEEP},
+    {"o:k={abcdefgh}", "o:k=~old", NULL, "unchanged=1", .flags = KEEP, .chain = FOLLOWS},
+};
+
+static void objects_are_written_whole_and_broken_ones_are_replaced(void **state)
+{
+    (void)state;
+    RUN_CASES(written);
+}
+
+static void an_import_of_objects_that_fails_at_any_point_can_be_repeated(void **state)
+{
+    (void)state;
+    run_with_hardship(written, COUNT_OF(written), HARDSHIP_MEMORY);
+    run_with_hardship(written, COUNT_OF(written), HARDSHIP_OUTAGE);
+    run_with_hardship(&written[3], 2, HARDSHIP_INTERRUPT);
+}
+
+static void an_object_that_cannot_be_written_whole_is_reported(void **state)
+{
+    (void)state;
+    static const struct import_case cases[] = {
+        {"o:k={old}", "o:k={abcd____ij} o:l={ab}", "o:k={old} o:l={ab}", "values=1 skipped=1", AREG_ECORRUPT,
+         .said = LACKS_PIECES},
+        {"o:k={old}", "o:k={abcd____} o:l={abcde}", "o:k={old} o:l={abcde}", "values=1 skipped=1", AREG_ECORRUPT,
+         .said = LACKS_PIECES},
+        {"o:k={old}", "o:k={abcd____}", NULL, "skipped=1", AREG_ECORRUPT, .said = LACKS_PIECES},
+        /* The export has found the object collected, and has taken its next state. */
+        {"", "o:k={abcd____} o:k={fghij}", "o:k={fghij}", .counts = "values=1"},
+        {"", "o:k=junk", NULL, "skipped=1", AREG_ECORRUPT, .said = "its records are malformed"},
+        {"o:k={old}", "o:k=?", NULL, "unreadable=1", .said = "unreadable k"},
+        {"o:k=?", "o:k={ab}", NULL, "skipped=1", AREG_ECORRUPT, .said = "the object's name is lost"},
+        {"", "o:k={abcde} o:l={ab}", "o:l={ab}", "values=1 skipped=1", AREG_EACCES, "skipped k",
+         .faults = {{ON_ALL, "o:k", AREG_EACCES}}},
+        {"", "o:k={abcde}", NULL, "", AREG_EFULL, "cannot write k", .faults = {{ON_WRITE, "o:k", AREG_EFULL}}},
+        /* With --keep-existing. */
+        {"o:k={abcd____}", "o:k={abcdefghij}", NULL, "skipped=1", AREG_ECORRUPT, "another object of this name",
+         .flags = KEEP},
+        {"o:k={abcd____}", "o:k={zbcdefgh}", NULL, "skipped=1", AREG_ECORRUPT, "another object of this name",
+         .flags = KEEP},
+        {"o:k={abcd____}", "o:k=~old", NULL, "unchanged=1 skipped=1", AREG_ECORRUPT, "this file does not have its data",
+         KEEP, .chain = FOLLOWS},
+        {"o:k={abcd____}", "o:k=-", NULL, "", .flags = KEEP},
+        {"o:k=?", "o:k=~old", NULL, "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, KEEP, .chain = FOLLOWS},
+        {"", "o:k=~old", NULL, "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, KEEP, .chain = FOLLOWS},
+        {"", "o:k={ab}", "o:k={new}", "kept=1", .flags = KEEP,
+         .faults = {{ON_WRITE, "o:k", .count = 1, .meanwhile = "o:k={new}"}}},
+        {"o:k={abcd____}", "o:k={abcdefgh}", "o:k={new}", "kept=1", .flags = KEEP,
+         .faults = {{ON_WRITE, "o:k", .count = 1, .meanwhile = "o:k={new}"}}},
+        {"o:k={abcd____}", "o:k={abcdefgh}", "o:k={abcdefgh}", "values=1", .flags = KEEP,
+         .faults = {{ON_GET, "o:k", AREG_EUNAVAIL, .count = 1}}},
+        {"o:k={abcdefgh}", "o:k={abcdefgh}", NULL, "", AREG_EUNAVAIL, "cannot read k", KEEP,
+         .faults = {{ON_GET, "p*", AREG_EUNAVAIL}}},
+        {"o:k=?", "o:k={ab}", NULL, "", AREG_EFULL, "cannot write k", KEEP, .faults = {{ON_WRITE, "o:k", AREG_EFULL}}},
+        {"o:k=?", "o:k={ab}", NULL, "skipped=1", AREG_ECORRUPT, "skipped k", KEEP,
+         .faults = {{ON_WRITE, "o:k", AREG_EACCES}}},
+        /* In a part of a file. */
+        {"o:k={ab}", "o:k=~old", NULL, "unchanged=1", .chain = FOLLOWS, .prefix = "k"},
+        {"o:k=junk", "o:k=~old", "o:k=-", "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, .chain = FOLLOWS,
+         .prefix = "k"},
+        {"o:k=", "o:k=~old", "o:k=-", "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, .chain = FOLLOWS,
+         .prefix = "k"},
+        {"o:k={ab}", "o:k=~old", NULL, "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, FORCE, FOLLOWS_OTHER,
+         .prefix = "k"},
+    };
+    RUN_CASES(cases);
+}
+
+static void a_piece_must_be_of_its_object_and_have_its_size(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *key, *value;
+        uint64_t z;
+        const char *said;
+    } rows[] = {{"nk", "efgh", 7, NULL},
+                {"nl", "efgh", 7, LACKS_PIECES},
+                {"nk", "efgh", 8, LACKS_PIECES},
+                {"nk", "efg", 7, "its records are malformed"}};
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        target_open(POOL_PLAIN);
+        target_add_pool("o", POOL_OBJECTS);
+        file_begin(FULL_ID, (struct export_header){0}, "");
+        file_add_pool("o", POOL_OBJECTS, 0);
+        file_add_text("o:k={abcd____}");
+        file_add((struct export_record){EXPORT_PIECE, text_slice(rows[i].key), .pool.name = "o", .tag = {rows[i].z, 7},
+                                        .flags = EXPORT_OBJECTS, .base = {true, 2},
+                                        .value = text_slice(rows[i].value)});
+        file_end();
+        assert_int_equal(import_file(0), rows[i].said ? AREG_ECORRUPT : AREG_OK);
+        assert_stored(rows[i].said ? "o:k=-" : "o:k={abcdefgh}");
+        if (rows[i].said)
+            assert_said(rows[i].said);
+        else
+            assert_int_equal(target.backup.report.value_bytes, stored_at("o:k")->value.bytes + 8);
+    }
+}
+
+/* ---------------------------------------------------------------- buckets */
+
+#define BUCKET "o:.buckets/abc="
+#define OTHER_BUCKET "the bucket abc would not show the file's objects"
+#define NO_BUCKET "the bucket abc is missing, and a new one would not show"
+
+static const struct import_case fitting[] = {
+    {BUCKET "{}B1", "o:abc/j={ab}O1 o:abc/k={abcde}O1", BUCKET "{}B1 o:abc/j={ab}O1 o:abc/k={abcde}O1", "values=2",
+     .prefix = "abc/"},
+    {"", BUCKET "{}B1 o:abc/k={ab}O1", BUCKET "{}B1 o:abc/k={ab}O1", "values=2", .flags = KEEP},
+    {BUCKET "{}e:B1", "o:abc/k={ab}f:O1", BUCKET "{}e:B1 o:abc/k={ab}f:O1", "values=1", .prefix = "abc/",
+     .has_value_keys = true},
+    {BUCKET "{}B2", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, OTHER_BUCKET, .prefix = "abc/"},
+    {BUCKET "{}B2", BUCKET "{}B1", NULL, "", AREG_ESTALE, "another bucket named abc", .bucket = "abc"},
+};
+
+static void an_object_is_imported_only_into_its_own_bucket(void **state)
+{
+    (void)state;
+    static const struct import_case cases[] = {
+        {"", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, NO_BUCKET "|--key .buckets/abc", .prefix = "abc/"},
+        {"", "o:xyz/k={ab}O1", NULL, "", AREG_ESTALE, NO_BUCKET "|--to NEW", .prefix = "xyz/", .to = "abc/"},
+        {BUCKET "?", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, NO_BUCKET, .prefix = "abc/"},
+        {BUCKET "", "o:abc/k={ab}O1", BUCKET "-", "", AREG_ESTALE, NO_BUCKET, .prefix = "abc/"},
+        {BUCKET "{}O1", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, OTHER_BUCKET, .prefix = "abc/"},
+        {BUCKET "{}B2", "o:abc/j={ab}O1 o:abc/k={abcde}O1 o:abc/l={ab}O2 o:abd/k={ab}O2", BUCKET "{}B2 o:abc/l={ab}O2",
+         "values=1 skipped=3", AREG_ESTALE, "skipped abc/j|skipped abd/k", .flags = KEEP},
+        /* These are no objects of S3, or the file has their bucket. */
+        {"", "o:a/k={ab}O1 o:abc={ab}O1 o:abc/j=- o:abc/k={ab}text", "o:a/k={ab}O1 o:abc={ab}O1 o:abc/k={ab}text",
+         "values=3 deleted=1", .prefix = "a"},
+        {"", "abc/k=text o:abc/k={ab}O1", "abc/k=text o:abc/k={ab}O1", .counts = "values=2"},
+        {"", BUCKET "{}B1 o:abc/k={ab}O2 o:abd/k={ab}O3", BUCKET "{}B1 o:abc/k={ab}O2", "values=2", .bucket = "abc"},
+        /* Without the value keys, or without the right to read the bucket. */
+        {"", "o:abc/k={ab}e:O1", "o:abc/k={ab}e:O1", "values=1", .prefix = "abc/"},
+        {"", BUCKET "{}e:B1 o:abc/k={ab}e:O1", NULL, "", AREG_ESTALE, NO_BUCKET, .prefix = "abc/"},
+        {BUCKET "{}B2", BUCKET "{}e:B1 o:abc/k={ab}e:O1", BUCKET "{}B2 o:abc/k={ab}e:O1", "values=1",
+         .said = "doubt abc: |needs the value keys", .prefix = "abc/"},
+        {BUCKET "{}x:B2", "o:abc/k={ab}O1", BUCKET "{}x:B2 o:abc/k={ab}O1", "values=1", .said = "needs the value keys",
+         .prefix = "abc/", .has_value_keys = true},
+        {"", "o:abc/k={ab}O1", "o:abc/k={ab}O1", "values=1", .said = "needs a key that may read .buckets/",
+         .prefix = "abc/", .faults = {{ON_READ, "o:.buckets/*", AREG_EACCES}}},
+        {"", "o:abc/k={ab}O1", NULL, "", AREG_EUNAVAIL, "cannot read .buckets/abc", .prefix = "abc/",
+         .faults = {{ON_READ, "o:.buckets/*", AREG_EUNAVAIL}}},
+        {BUCKET "{}B1", "o:abc/k={ab}O1", BUCKET "{}B1 o:abc/k={ab}O1", "values=1", .prefix = "abc/",
+         .faults = {{ON_READ, "o:.buckets/*", AREG_EUNAVAIL, .count = 1}}},
+    };
+    RUN_CASES(cases);
+    RUN_CASES(fitting);
+    run_with_hardship(fitting, COUNT_OF(fitting), HARDSHIP_MEMORY);
+}
+
+static void a_bucket_is_read_once_for_all_its_objects(void **state)
+{
+    (void)state;
+    target_open(POOL_PLAIN);
+    target_add_pool("o", POOL_OBJECTS);
+    store_text(BUCKET "{}B2");
+    file_begin(FULL_ID, (struct export_header){0}, "abc/");
+    file_add_pool("o", POOL_OBJECTS, 0);
+    file_add_text("o:abc/j={ab}O1 o:abc/k={ab}O1");
+    file_end();
+    assert_int_equal(import_file(0), AREG_ESTALE);
+    assert_int_equal(import_file(KEEP), AREG_ESTALE);
+    assert_counts("skipped=2");
+    assert_int_equal(target.op_counts[CLIENT_GET], 1);
+}
+
+static void a_bucket_replaces_another_one_only_with_the_whole_file(void **state)
+{
+    (void)state;
+    static const struct import_case cases[] = {
+        {BUCKET "{}B2", BUCKET "{}B1", BUCKET "{}B1", "values=1", .said = "doubt abc: |replaces another one"},
+        {BUCKET "{}B2", BUCKET "{}B1", NULL, "kept=1", .flags = KEEP},
+        {BUCKET "{}B2", BUCKET "{}B1", NULL, "", AREG_ESTALE, "another bucket named", KEEP, .bucket = "abc"},
+        {BUCKET "{old}B1", BUCKET "{new}B1", BUCKET "{new}B1", "values=1", .bucket = "abc"},
+        {BUCKET "{}B2", BUCKET "{}B1~old", BUCKET "{}B1", "values=1", .chain = FOLLOWS, .bucket = "abc"},
+        {BUCKET "{}B2", BUCKET "{}B1~old", NULL, "", AREG_ESTALE, "another bucket named", FORCE, FOLLOWS,
+         .bucket = "abc"},
+        {"o:.buckets/a={}B2", "o:.buckets/a={}B1", "o:.buckets/a={}B1", "values=1", .prefix = "."},
+        {BUCKET "{}e:B2", BUCKET "{}e:B1", BUCKET "{}e:B1", .counts = "values=1"},
+        {BUCKET "{old}e:B1", BUCKET "{new}e:B1", BUCKET "{new}e:B1", "values=1", .bucket = "abc"},
+        {BUCKET "{}e:B2", BUCKET "{}e:B1", NULL, "", AREG_ESTALE, "another bucket named", .bucket = "abc"},
+    };
+    RUN_CASES(cases);
+}
+
+static void a_bucket_needs_only_the_object_pools(void **state)
+{
+    (void)state;
+    target_open(POOL_PLAIN);
+    target_add_pool("o", POOL_OBJECTS);
+    file_begin(FULL_ID, (struct export_header){0}, "");
+    file_add_pool("o", POOL_OBJECTS, 0);
+    file_add_pool("x", POOL_PLAIN, 0);
+    file_add_text("k=1 " BUCKET "{}B1 x:k=1");
+    file_end();
+    assert_int_equal(target_import(file.bytes, (struct import_request){.selection.bucket = "abc"}), AREG_OK);
+    assert_stored(BUCKET "{}B1");
+    assert_false(shard_is_genesis(target.registers[0]->shard));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(objects_are_written_whole_and_broken_ones_are_replaced),
+        cmocka_unit_test(an_import_of_objects_that_fails_at_any_point_can_be_repeated),
+        cmocka_unit_test(an_object_that_cannot_be_written_whole_is_reported),
+        cmocka_unit_test(a_piece_must_be_of_its_object_and_have_its_size),
+        cmocka_unit_test(an_object_is_imported_only_into_its_own_bucket),
+        cmocka_unit_test(a_bucket_is_read_once_for_all_its_objects),
+        cmocka_unit_test(a_bucket_replaces_another_one_only_with_the_whole_file),
+        cmocka_unit_test(a_bucket_needs_only_the_object_pools),
+    };
+    return cmocka_run_group_tests(tests, NULL, free_all);
+}
