@@ -227,6 +227,13 @@ static enum decision_step polite_pause(const struct decision *decision)
     return decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_PAUSE_BEFORE_LOOK : DECISION_PAUSE_BEFORE_CLAIM;
 }
 
+/* The next look asks the predecessor again, if it finds no value. */
+static void forget_found(struct operation *operation)
+{
+    carried_fini(&operation->carried);
+    operation->decision.origin = ORIGIN_HERE;
+}
+
 /* Only look until the intent is gone: a claim would overtake the puts of its transaction. */
 static void wait_for_intent(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -236,9 +243,8 @@ static void wait_for_intent(struct client *client, struct operation *operation, 
     decision->wants_value =
         operation->kind == CLIENT_GET && operation->carried.value.entry.value_bytes <= REFETCHED_BYTES_MAX;
     decision->step = DECISION_PAUSE_BEFORE_LOOK;
-    decision->origin = ORIGIN_HERE; /* The predecessor tells when the change has ended. */
     decision->has_compared = false;
-    carried_fini(&operation->carried);
+    forget_found(operation); /* The predecessor tells when the change has ended. */
     view_set(&operation->view, view_ref(decision->view));
     operation_settle(client, operation);
 }
@@ -267,8 +273,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
     else if (error == AREG_OK)
         error = ask_begin_put_data(&operation->ask, &options, &value, holders, now_ns);
     coded_value_fini(&value);
-    carried_fini(&operation->carried);
-    decision->origin = ORIGIN_HERE;
+    forget_found(operation);
     decision->must_send = false;
     decision->newest = tag_max(decision->newest, tag);
     operation_replace_corrupt(operation);
@@ -512,7 +517,7 @@ static void choose_step(struct client *client, struct operation *operation, uint
     } else if ((operation->kind == CLIENT_GET && !decision->wants_value) || is_hold_late(operation)) {
         decision->has_looked_again = is_hold_late(operation) || decision->has_looked_again;
         decision->wants_value |= operation->kind == CLIENT_GET;
-        decision->origin = ORIGIN_HERE;
+        forget_found(operation);
         look(client, operation, now_ns);
     } else if (!carried->view || is_hasty ||
                (carried->is_complete &&
@@ -775,9 +780,8 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
         decision->attempts.last_tag = decision->promised = TAG_ZERO; /* Each configuration has its own ballots. */
     view_set(&decision->view, view_ref(operation->view));
     view_set(&decision->parent, view_ref(parent));
-    carried_fini(&operation->carried);
+    forget_found(operation);
     decision->step = DECISION_BEGINNING;
-    decision->origin = ORIGIN_HERE;
     decision->must_fetch = decision->has_compared = false;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */

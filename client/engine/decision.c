@@ -40,7 +40,9 @@ static void check_step(const struct operation *operation)
         check_put(operation);
     else
         CHECK(ask->kind == ASK_GET_DATA && ask->is_claim == (decision->step == DECISION_CLAIM));
-    if (decision->step == DECISION_CLAIM && !PLANTED(PLANT_DROP_LOW_BALLOT))
+    const bool may_be_low =
+        PLANTED(PLANT_DROP_LOW_BALLOT) || PLANTED(PLANT_OPEN_TWICE) || PLANTED(PLANT_OPEN_BELOW_FLOOR);
+    if (decision->step == DECISION_CLAIM && !may_be_low)
         CHECK(tag_compare(decision->ballot, config_floor(&decision->view->config)) > 0);
 }
 
