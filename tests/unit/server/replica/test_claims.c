@@ -95,12 +95,20 @@ static void a_full_host_grants_only_claims_that_need_no_room(void **state)
     assert_int_equal(promised_z(), 0);
     assert_int_equal(claim(DECIDED_SHARD, 5, TAG_ABOVE_ALL, 0), REPLY_OK);
     assert_int_equal(promised_z(), 5);
+    struct request request = request_to(MESSAGE_CLAIM, DECIDED_SHARD, "k");
+    request.claim = (struct claim){.ballot = tag_of(6), .needed_bytes = 100};
+    request.may_exceed_quota = true;
+    assert_int_equal(write_one(&host, request), REPLY_OK);
+    assert_int_equal(promised_z(), 6);
+    assert_int_equal(test_host_counters(&host).full, 1);
+    assert_int_equal(test_host_counters(&host).invalid, 0);
 }
 
 static void requests_for_the_other_kind_of_pool_are_invalid(void **state)
 {
     (void)state;
     assert_int_equal(claim(PLAIN_SHARD, 5, TAG_ABOVE_ALL, 0), REPLY_INVALID);
+    assert_int_equal(test_host_counters(&host).invalid, 1);
     assert_int_equal(put(PLAIN_SHARD, 5, 5), REPLY_INVALID);
     assert_int_equal(write_one(&host, put_to(DECIDED_SHARD, "k", tag_of(5), 100)), REPLY_INVALID);
     assert_int_equal(write_one(&host, request_to(MESSAGE_ADOPT, DECIDED_SHARD, "k")), REPLY_INVALID);
