@@ -1,1 +1,13 @@
 areg_unit_tests(LIBRARIES areg_gateway)
+foreach(name expirer rights)
+    target_sources(test_gateway_s3_${name} PRIVATE s3/surroundings.c)
+    target_link_options(test_gateway_s3_${name} PRIVATE LINKER:--wrap=clock_gettime,--wrap=log_write)
+endforeach()
+target_sources(test_gateway_s3_rights PRIVATE s3/sender.c)
+target_link_options(test_gateway_s3_expirer PRIVATE LINKER:--wrap=pthread_cond_timedwait)
+foreach(name users s3_documents s3_expirer)
+    target_sources(test_gateway_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/fault/memory.c)
+    target_link_options(test_gateway_${name} PRIVATE
+                        LINKER:--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free)
+endforeach()
+areg_threads_test(unit.gateway.s3.expirer)
