@@ -96,6 +96,9 @@ static void an_address_that_is_too_long_is_refused_before_it_is_copied(void **st
     memset(text, 'a', sizeof text);
     assert_false(seed_parse(text, sizeof text, &seed));
     assert_string_equal(seed.address, "");
+    char longest[ADDRESS_BYTES_MAX + 1];
+    snprintf(longest, sizeof longest, "tcp://%0*d:1", (int)(ADDRESS_BYTES_MAX - strlen("tcp://:1")), 0);
+    assert_true(parse(longest, &seed));
 }
 
 static void only_the_roles_of_keys_are_parsed(void **state)

@@ -93,6 +93,10 @@ static void only_a_key_that_may_write_pauses_writers(void **state)
     const struct request pause = {MESSAGE_WATCH, .hold = {1, .time_ms = 1}, .watch.shard_count = 1};
     assert_int_equal(guard_judge(&(struct grant){.role = ROLE_READ}, NULL, &pause), DENIAL_ROLE);
     assert_int_equal(guard_judge(&(struct grant){.role = ROLE_WRITE}, NULL, &pause), DENIAL_NONE);
+    const struct request of_map = {MESSAGE_WATCH, .shard = MAP_SHARD, .hold = pause.hold, .watch.shard_count = 1};
+    assert_int_equal(guard_judge(&(struct grant){.role = ROLE_WRITE}, NULL, &of_map), DENIAL_ROLE);
+    const struct request read = {MESSAGE_GET_DATA, .hold = pause.hold, .key = text("k")};
+    assert_int_equal(guard_judge(&(struct grant){.role = ROLE_READ}, NULL, &read), DENIAL_NONE);
 }
 
 static void prefixes_do_not_limit_requests_without_a_key(void **state)

@@ -1,0 +1,546 @@
+/* The judgements of the automatic rebuild, on views that the tests write: who is down, when, and what holds it up. */
+#include "reconfig/health/rebuild.h"
+
+#include "core/base/time_units.h"
+#include "core/cluster/map_pools.h"
+#include "core/cluster/rescue.h"
+#include "reconfig/placement/map_edit.h"
+#include "tests/fault/memory.h"
+
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define GIB (UINT64_C(1) << 30)
+#define WALL_NS (UINT64_C(1800000000) * SECOND)
+
+enum { HOST_MAX = 9, SHARD_MAX = 2 * HOST_MAX + 2, AFTER_S = 600 };
+
+static struct bench {
+    struct map *map;
+    struct map_edit edit; /* of the map; it is always open */
+    struct cluster_view view;
+    struct shard shards[SHARD_MAX];
+    struct host_asked hosts[HOST_MAX];
+    char texts[HOST_MAX][256];
+
+    struct rebuild_watch watch;
+    uint64_t now_ns;
+    enum areg_error write_error;
+    struct map *written; /* by the last round; or NULL */
+    char news[REBUILD_WHY_BYTES];
+} bench;
+
+/* ---------------------------------------------------------------- the cluster */
+
+static struct host_id id_of(unsigned host)
+{
+    struct host_id id = {0};
+    snprintf(id.text, sizeof id.text, "s%u", host);
+    return id;
+}
+
+__attribute__((format(printf, 2, 3))) static void set_status(unsigned host, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
+    vsnprintf(bench.texts[host], sizeof bench.texts[host], format, arguments);
+    va_end(arguments);
+    host_set_status(&bench.hosts[host], bench.texts[host]);
+}
+
+/* Its three slots in the pool "default" have `fragment_bytes` together. */
+static void set_space(unsigned host, uint64_t used_bytes, uint64_t capacity_bytes, uint64_t fragment_bytes)
+{
+    set_status(host,
+               "{\"store\":{\"used_bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"pool_usage\":{\"0\":[3,1,1,%" PRIu64
+               "]}}}",
+               used_bytes, capacity_bytes - used_bytes, fragment_bytes);
+}
+
+static void add_shard(const struct map_pool *pool, uint32_t number)
+{
+    struct shard *shard = &bench.shards[bench.view.shards.count++];
+    *shard = (struct shard){number, &pool->pool, .is_selected = true, .has_current = true};
+    assert_true(map_wanted_config(bench.map, number, &shard->current));
+}
+
+/* Make the edit. Then all shards are as the map wants them, and all hosts are up and have room. */
+static void commit(void)
+{
+    if (!map_edit_finish(&bench.edit))
+        fail_msg("%s", bench.edit.why);
+    map_unref(bench.map);
+    bench.map = map_ref(bench.edit.map);
+    map_edit_fini(&bench.edit);
+    assert_true(map_edit_begin(&bench.edit, bench.map));
+    bench.view =
+        (struct cluster_view){{bench.map, .at = bench.shards}, bench.hosts, .host_count = bench.map->host_count};
+    for (const struct map_pool *pool = bench.map->pools; pool < bench.map->pools + bench.map->pool_count; pool++)
+        for (unsigned i = 0; i < pool->pool.shard_count; i++)
+            add_shard(pool, pool->pool.shard_first + i);
+    bench.shards[bench.view.shards.count] = (struct shard){.error = AREG_EUNAVAIL}; /* It is not in the view. */
+    for (unsigned i = 0; i < bench.map->host_count; i++) {
+        bench.hosts[i] = (struct host_asked){id_of(i), .is_up = true, .has_answered = true,
+                                             .hello = {.host = id_of(i), .incarnation = 1}};
+        set_space(i, GIB, 100 * GIB, 0);
+    }
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    if (bench.map)
+        map_edit_fini(&bench.edit);
+    map_unref(bench.map);
+    map_unref(bench.written);
+    memset(&bench, 0, sizeof bench);
+    return 0;
+}
+
+static void add_pool(struct map *map, struct pool pool)
+{
+    struct map_shard *shards = calloc(pool.shard_count, sizeof *shards);
+    assert_non_null(shards);
+    for (unsigned i = 0; i < pool.shard_count; i++)
+        for (unsigned j = 0; j < pool.code.n; j++)
+            shards[i].members[j] = (uint8_t)((i + j) % map->host_count);
+    map_add_pool(map, &(struct map_pool){pool, POOL_READY, .is_on_all = true, .shards = shards});
+}
+
+/* Hosts s0, s1, ..., and two pools. In each, shard i is on the `copy_count` hosts from si on. */
+static void start(unsigned host_count, unsigned copy_count)
+{
+    char why[CLUSTER_WHY_BYTES];
+    stop(NULL);
+    struct map *map = bench.map = calloc(1, sizeof *map);
+    assert_non_null(map);
+    atomic_init(&map->reference_count, 1);
+    map->next_pool_number = 2;
+    for (; map->host_count < host_count; map->host_count++) {
+        struct map_host *host = &map->hosts[map->host_count];
+        *host = (struct map_host){id_of(map->host_count), .weight = 100, .incarnation = 1};
+        snprintf(host->address, sizeof host->address, "tcp://%s:1", id_of(map->host_count).text);
+    }
+    const struct code code = code_plain(copy_count, 1);
+    add_pool(map, (struct pool){.name = "default", .code = code, .shard_count = host_count});
+    add_pool(map,
+             (struct pool){.name = "more", .code = code, .shard_first = POOL_SHARD_SPAN, .shard_count = host_count});
+    if (map_seal(map, why) != AREG_OK)
+        fail_msg("%s", why);
+    assert_true(map_edit_begin(&bench.edit, map));
+    assert_true(map_edit_add_own_pool(&bench.edit, &(struct host_set){{(1U << host_count) - 1}}));
+    map_set_rebuild_after(bench.edit.map, AFTER_S);
+    bench.edit.map->serial = 1;
+    commit();
+    bench.now_ns = 5000 * SECOND;
+}
+
+/* A digit for each host. */
+static void set_down(const char *hosts)
+{
+    for (unsigned i = 0; i < bench.view.host_count; i++)
+        bench.hosts[i].is_up = !strchr(hosts, (char)('0' + i));
+}
+
+static void set_weight(unsigned host, uint32_t weight)
+{
+    assert_true(map_edit_set_weight(&bench.edit, &bench.map->hosts[host].id, weight));
+    commit();
+}
+
+/* ---------------------------------------------------------------- a member of the map's shard */
+
+static uint64_t now_ns(const struct port *port)
+{
+    (void)port;
+    return bench.now_ns;
+}
+
+static uint64_t wall_ns(const struct port *port)
+{
+    (void)port;
+    return WALL_NS;
+}
+
+static enum areg_error write_map(struct port *port, const struct map_job_options *options, struct map_job **job)
+{
+    (void)port;
+    assert_int_equal(options->goal, MAP_WRITE);
+    assert_ptr_equal(options->base, bench.map);
+    memory_rest();
+    bench.written = map_copy(options->edited);
+    *job = NULL;
+    return bench.write_error;
+}
+
+/* Returns the hosts that this round tries to remove, as digits. */
+static const char *round_after(uint64_t pause_ns)
+{
+    static const struct port_driver driver = {.now_ns = now_ns, .wall_ns = wall_ns, .run_map_job = write_map};
+    static struct port port = {.driver = &driver};
+    static struct inquiry inquiry = {.port = &port};
+    static char removed[HOST_MAX + 1];
+    map_unref(bench.written);
+    bench.written = NULL;
+    bench.now_ns += pause_ns;
+    strcpy(bench.news, "of an earlier round");
+    rebuild_step(&bench.watch, &inquiry, &bench.view, bench.news);
+    memset(removed, 0, sizeof removed);
+    for (unsigned i = 0; bench.written && i < bench.written->host_count; i++)
+        if (bench.written->hosts[i].is_leaving && !bench.map->hosts[i].is_leaving)
+            removed[strlen(removed)] = (char)('0' + i);
+    assert_int_equal(bench.written != NULL, removed[0] != 0);
+    return removed;
+}
+
+/* The outlook must show this, and a member must then act so. `obstacle` is a part of the text; "": there is none. */
+static void expect(const char *down, const char *obstacle)
+{
+    const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+    assert_int_equal(outlook.down_count, strlen(down));
+    for (unsigned i = 0; i < HOST_MAX; i++)
+        assert_int_equal(host_set_has(&outlook.down, i), strchr(down, (char)('0' + i)) != NULL);
+    if (obstacle[0] ? !strstr(outlook.obstacle, obstacle) : outlook.obstacle[0] != 0)
+        fail_msg("the obstacle is \"%s\", not \"%s\"", outlook.obstacle, obstacle);
+    bench.watch = (struct rebuild_watch){0};
+    assert_string_equal(round_after(0), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), obstacle[0] ? "" : down);
+}
+
+/* ---------------------------------------------------------------- who is down */
+
+static void a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s(void **state)
+{
+    (void)state;
+    start(8, 3);
+    expect("", "");
+    for (unsigned host = 0; host < 8; host += 7) {
+        const char down[] = {(char)('0' + host), 0};
+        set_down(down);
+        for (unsigned age_ms = 5000; age_ms <= 5001; age_ms++) {
+            set_status(
+                3, "{\"store\":{\"free_bytes\":99000000000},\"heard_ms\":{\"other@tcp://a:1\":0,\"s%u@tcp://a:1\":%u}}",
+                host, age_ms);
+            expect(age_ms == 5000 ? "" : down, "");
+        }
+    }
+    commit();
+    bench.hosts[7].hello.host = id_of(9); /* Another host has its address. */
+    set_status(7, "{\"heard_ms\":{\"s7@tcp://a:1\":0}}");
+    expect("7", "");
+    commit();
+    bench.view.host_count--;
+    expect("7", "");
+    set_weight(7, 0);
+    set_down("7");
+    expect("", "");
+}
+
+static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **state)
+{
+    (void)state;
+    start(4, 3);
+    set_down("3");
+    assert_int_equal(rebuild_outlook_of(&bench.view).after_s, AFTER_S);
+    bench.view.shards.map = NULL;
+    expect("", "");
+    map_set_rebuild_after(bench.edit.map, 0);
+    commit();
+    set_down("3");
+    expect("", "");
+}
+
+static void only_the_members_of_the_shard_of_the_map_see_to_it(void **state)
+{
+    (void)state;
+    start(8, 3);
+    const struct config *own = &shards_find(&bench.view.shards, MAP_SHARD)->current;
+    assert_in_range(own->member_count, 1, 7);
+    for (unsigned i = 0; i <= 8; i++) {
+        const struct host_id id = id_of(i);
+        assert_int_equal(rebuild_is_duty_of(bench.map, &id), config_member_index(own, &id) >= 0);
+    }
+    start(3, 3);
+    assert_true(rebuild_is_duty_of(bench.map, &bench.hosts[0].id));
+    map_set_rebuild_after(bench.edit.map, 0);
+    commit();
+    assert_false(rebuild_is_duty_of(bench.map, &bench.hosts[0].id));
+}
+
+/* ---------------------------------------------------------------- outages */
+
+static void several_hosts_that_are_more_than_a_quarter_are_an_outage(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned host_count;
+        const char *down;
+        const char *obstacle;
+    } cases[] = {{3, "0", "needs 3 hosts"}, {4, "0", ""},  {4, "03", "2 of 4 hosts do not serve"},
+                 {7, "06", "2 of 7 hosts"}, {8, "07", ""}, {8, "037", "3 of 8 hosts"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        start(cases[i].host_count, 3);
+        set_down(cases[i].down);
+        expect(cases[i].down, cases[i].obstacle);
+    }
+    set_down("07");
+    bench.hosts[3].status.is_fenced = true;
+    expect("07", "3 of 8 hosts");
+    set_down("");
+    bench.hosts[4].status.is_fenced = bench.hosts[5].status.is_fenced = true;
+    expect("", "");
+}
+
+static void a_host_without_slots_counts_for_an_outage_only_while_it_leaves(void **state)
+{
+    (void)state;
+    start(8, 3);
+    set_weight(7, 0);
+    set_down("01");
+    expect("01", "2 of 7 hosts");
+    set_down("07");
+    expect("0", "");
+    assert_true(map_edit_remove_host(&bench.edit, &bench.hosts[7].id));
+    commit();
+    set_down("01");
+    expect("01", "");
+    set_down("017");
+    expect("01", "3 of 8 hosts");
+}
+
+static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *racks; /* a letter for each host, or a space; in capitals, the host has no slots */
+        const char *down;
+        const char *obstacle;
+    } cases[] = {
+        {"aabbccdd", "67", "the whole rack d is down"},
+        {"abbbccca", "07", "the whole rack a is down"},
+        {"aabbccdd", "7", ""},
+        {"aabbccdd", "57", ""},
+        {"aabbcddd", "67", ""},
+        {"aabbccde", "67", ""},
+        {"aabbcc  ", "67", ""},
+        {"aabbccDd", "7", ""},
+        {"aabbccDdd", "78", "the whole rack d is down"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        start((unsigned)strlen(cases[i].racks), 3);
+        for (unsigned host = 0; host < bench.view.host_count; host++) {
+            const char letter = cases[i].racks[host];
+            const char rack[] = {(char)(letter == ' ' ? 0 : letter | 0x20), 0};
+            assert_true(map_edit_set_rack(&bench.edit, &bench.hosts[host].id, rack));
+            assert_true(map_edit_set_weight(&bench.edit, &bench.hosts[host].id, letter & 0x20 ? 100 : 0));
+        }
+        commit();
+        set_down(cases[i].down);
+        expect(cases[i].down, cases[i].obstacle);
+    }
+}
+
+static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused(void **state)
+{
+    (void)state;
+    start(4, 3);
+    set_down("3");
+    for (struct shard *shard = bench.shards; shard < bench.shards + bench.view.shards.count; shard++) {
+        shard->error = AREG_EUNAVAIL;
+        expect("3", "a shard has no quorum");
+        shard->error = AREG_OK;
+    }
+    bench.shards[1].current.time_ns = bench.map->time_ns + 1;
+    strcpy(bench.shards[1].current.reason, RESCUE_REASON_FORCED);
+    expect("3", "a rescue is not complete");
+    bench.edit.map->is_paused = true;
+    commit();
+    expect("", "");
+    set_down("3");
+    expect("3", "changes are paused");
+    assert_string_equal(bench.news, "no automatic rebuild: changes are paused; run: areg-reconfig resume");
+}
+
+/* ---------------------------------------------------------------- room */
+
+/* Each of the other three hosts has six slots in 54 GiB, and gets one more in each pool. */
+static void expect_room(uint64_t fragment_bytes, uint64_t capacity_bytes, unsigned host)
+{
+    char obstacle[64];
+    snprintf(obstacle, sizeof obstacle, "lack the room: s%u would be more than 90 %% full", host);
+    set_down("3");
+    for (unsigned i = 0; i < 3; i++)
+        set_space(i, 54 * GIB, capacity_bytes, fragment_bytes);
+    expect("3", "");
+    set_space(host, 54 * GIB, capacity_bytes - 1, fragment_bytes);
+    expect("3", obstacle);
+}
+
+static void no_host_gets_more_than_90_percent_full(void **state)
+{
+    (void)state;
+    start(4, 3);
+    for (unsigned host = 0; host < 3; host++) {
+        expect_room(0, 80 * GIB, host);        /* A slot counts as the mean of 9 GiB, */
+        expect_room(54 * GIB, 90 * GIB, host); /* or as the 18 GiB that it has in its pool. */
+    }
+    set_status(0, "{}");
+    expect("3", "lack the room: s0");
+}
+
+static void slots_that_are_still_on_their_way_need_room_too(void **state)
+{
+    (void)state;
+    start(4, 3);
+    set_down("3");
+    for (unsigned i = 0; i < 3; i++)
+        set_space(i, 54 * GIB, 90 * GIB, 0);
+    expect("3", "");
+    bench.shards[0].current.members[0].id = id_of(3);
+    expect("3", "lack the room: s0");
+}
+
+static void a_full_or_fenced_host_is_an_obstacle_only_if_it_would_get_slots(void **state)
+{
+    (void)state;
+    start(5, 3);
+    set_weight(4, 0);
+    set_down("3");
+    set_space(4, 99 * GIB, 100 * GIB, 0);
+    bench.hosts[4].status.is_fenced = true;
+    expect("3", "");
+    for (unsigned copy_count = 3; copy_count <= 7; copy_count += 4) {
+        start(8, copy_count);
+        set_down("7");
+        bench.hosts[3].status.is_fenced = true;
+        expect("7", copy_count == 7 ? "s3 would get slots, but does not serve" : "");
+    }
+}
+
+/* Shard 7 is on its way from one of the hosts s2 to s6, to s7. Returns how many of these five would keep the slot. */
+static unsigned count_keepers(bool has_current, bool has_pending)
+{
+    unsigned count = 0;
+    start(8, 3);
+    set_down("7");
+    bench.shards[7].has_current = has_current;
+    bench.shards[7].has_pending = has_pending;
+    for (unsigned holder = 2; holder <= 6; holder++) {
+        bench.shards[7].current.members[0].id = id_of(holder);
+        expect("7", "");
+        count += map_shard(bench.written, 7)->members[0] == holder;
+    }
+    return count;
+}
+
+static void a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun(void **state)
+{
+    (void)state;
+    assert_int_equal(count_keepers(true, false), 5);
+    assert_in_range(count_keepers(true, true), 0, 1);
+    assert_in_range(count_keepers(false, false), 0, 1);
+}
+
+/* ---------------------------------------------------------------- rounds */
+
+static void each_host_is_removed_when_its_own_time_is_over(void **state)
+{
+    (void)state;
+    start(8, 3);
+    set_down("5");
+    assert_string_equal(round_after(0), "");
+    set_down("25");
+    assert_string_equal(round_after(SECOND), "");
+    assert_string_equal(round_after((AFTER_S - 1) * SECOND - 1), "");
+    assert_string_equal(bench.news, "");
+    assert_string_equal(round_after(1), "5");
+    assert_string_equal(bench.news, "automatic rebuild: down for 10 min, and removed: s5@tcp://s5:1");
+    for (const struct map_pool *pool = bench.written->pools; pool < bench.written->pools + 3; pool++) {
+        assert_int_equal(map_pool_slot_count(pool, 5), 0);
+        assert_true(map_pool_slot_count(pool, 2) <= map_pool_slot_count(map_pool_named(bench.map, pool->pool.name), 2));
+    }
+    assert_string_equal(round_after(SECOND), "25");
+    assert_string_equal(bench.written->reason, "down for 10 min, and removed: s2@tcp://s2:1 s5@tcp://s5:1");
+    assert_int_equal(rebuild_last_ns(bench.written), WALL_NS);
+    strcpy(bench.written->author, "admin");
+    assert_int_equal(rebuild_last_ns(bench.written), 0);
+    assert_int_equal(rebuild_last_ns(NULL), 0);
+}
+
+static void the_time_begins_anew_after_a_return_or_an_outage(void **state)
+{
+    (void)state;
+    static const char *const interruptions[] = {"", "1", "127"};
+    for (size_t i = 0; i < sizeof interruptions / sizeof *interruptions; i++) {
+        start(8, 3);
+        set_down("17");
+        assert_string_equal(round_after(0), "");
+        set_down(interruptions[i]);
+        assert_string_equal(round_after((AFTER_S - 1) * SECOND), "");
+        set_down("7");
+        assert_string_equal(round_after(SECOND), "");
+        assert_string_equal(round_after(AFTER_S * SECOND - 1), "");
+        assert_string_equal(round_after(1), "7");
+    }
+}
+
+static void without_memory_for_the_edit_nothing_moves_and_the_reason_is_given(void **state)
+{
+    (void)state;
+    start(4, 3);
+    set_down("3");
+    round_after(0);
+    for (uint64_t nth = 1;; nth++) {
+        memory_fail(nth, false);
+        const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+        memory_fail(nth, false);
+        const char *removed = round_after(AFTER_S * SECOND);
+        const bool has_failed = memory_calm();
+        assert_string_equal(removed, has_failed ? "" : "3");
+        if (!has_failed)
+            return;
+        assert_non_null(strstr(outlook.obstacle, "memory"));
+        assert_non_null(strstr(bench.news, "memory"));
+    }
+}
+
+static void a_member_whose_write_fails_reports_no_rebuild_and_tries_again(void **state)
+{
+    (void)state;
+    start(4, 3);
+    set_down("3");
+    bench.write_error = AREG_ESTALE;
+    expect("3", "");
+    assert_string_equal(bench.news, "");
+    assert_string_equal(round_after(SECOND), "3");
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_teardown(name, stop)
+    const struct CMUnitTest tests[] = {
+        TEST(a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s),
+        TEST(nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map),
+        TEST(only_the_members_of_the_shard_of_the_map_see_to_it),
+        TEST(several_hosts_that_are_more_than_a_quarter_are_an_outage),
+        TEST(a_host_without_slots_counts_for_an_outage_only_while_it_leaves),
+        TEST(a_rack_of_several_hosts_that_are_all_down_is_an_outage),
+        TEST(nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused),
+        TEST(no_host_gets_more_than_90_percent_full),
+        TEST(slots_that_are_still_on_their_way_need_room_too),
+        TEST(a_full_or_fenced_host_is_an_obstacle_only_if_it_would_get_slots),
+        TEST(a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun),
+        TEST(each_host_is_removed_when_its_own_time_is_over),
+        TEST(the_time_begins_anew_after_a_return_or_an_outage),
+        TEST(without_memory_for_the_edit_nothing_moves_and_the_reason_is_given),
+        TEST(a_member_whose_write_fails_reports_no_rebuild_and_tries_again),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
