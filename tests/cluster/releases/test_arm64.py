@@ -7,7 +7,7 @@ import unittest
 
 import harness
 from harness import must
-from releases.test_upgrade import Application
+from map_upgrades import Application
 
 PROGRAMS = "areg", "areg-lab", "areg-reconfig", "areg-s3", "aregd"
 EM_AARCH64 = 183
