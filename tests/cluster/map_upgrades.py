@@ -17,6 +17,11 @@ if harness.IS_SLOW:
     LOADS.append(("objects", "a", 1, ["--keys", 4, "--value", "100..1MiB"]))
 
 
+def start_loads(cluster, bin_dirs, flags=()):
+    return [harness.Load(cluster, ["--pool", pool, *keys], clients, flags, bin_dirs, mix, pool)
+            for pool, mix, clients, keys in LOADS]
+
+
 class Application:
     """Uses every kind of data, with the programs of either release, and remembers what the cluster must hold."""
 
@@ -69,8 +74,6 @@ class Application:
 
 
 class WithMap(upgrades.Upgrades):
-    programs = [*upgrades.Upgrades.programs, "areg-s3"]
-
     @contextlib.contextmanager
     def old_application(self, **options):
         with self.old_cluster(name="upgrade-map", shards=2, **options) as cluster:
@@ -79,52 +82,13 @@ class WithMap(upgrades.Upgrades):
             application.write(self.old)
             yield cluster, application
 
-    def upgrade_with_a_map(self, secure):
-        releases = self.old, harness.BIN_DIR
-        with self.old_application(secure=secure) as (cluster, application):
-            old, new = (cluster.with_programs(bin_dir) for bin_dir in releases)
-            loads = [harness.Load(cluster, ["--pool", pool, *flags], clients, bin_dirs=releases, mix=mix, name=pool)
-                     for pool, mix, clients, flags in LOADS]
-            for hosts, admin, code in (["s1", "s2"], new, "rs:5,2"), (["s3", "s4"], old, "rs:5,3"), (["s5"], None, ""):
-                for writer, reader in releases, reversed(releases):
-                    application.write(writer)
-                    application.check(reader)
-                self.replace_hosts(cluster, loads, hosts, harness.BIN_DIR)
-                if admin:  # Data moves between old and new hosts, and the rebalancer is a new one.
-                    must(admin.reconfig("pool", "set", "orders", "--code", code))
-            must(new.reconfig("host", "add", *cluster.add_hosts("s6")))
-            # Under load, the restarted hosts may need longer to catch up than status waits for them.
-            harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts have caught up")
-            self.check_clients(cluster)
-            for reader in releases:
-                application.check(reader)
-
-            if not self.knows_ec:
-                for load in loads:
-                    load.end_first()
-            for pool in "default", "orders", "objects":
-                must(new.reconfig("pool", "set", pool, "--code", "ec:3+2"))
-            cluster.kill("s1", "s2")
-            for load in loads:
-                load.wait_for_progress()
-                load.end()
-            application.check(harness.BIN_DIR)
-
-    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_all_pools_change_to_ec(self):
-        self.upgrade_with_a_map(secure=False)
-
-    def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
-        self.upgrade_with_a_map(secure=True)
-
     def test_old_directories_with_a_map_and_objects_open_whole(self):
         with self.old_application() as (cluster, application):
             application.write(self.old)
             cluster.kill("s1", "s2", "s3")
             self.restart(cluster, harness.BIN_DIR)
             application.check(harness.BIN_DIR)
-            new = cluster.with_programs(harness.BIN_DIR)
-            must(new.reconfig("scrub"))
-            self.assertEqual({row["status"]["scrub"]["damaged"] for row in new.status().values()}, {0})
+            self.assert_undamaged(cluster)
 
     def test_an_old_export_restores_every_kind_of_data(self):
         with self.old_application(sync="none") as (cluster, application):

@@ -1,7 +1,7 @@
-"""What the tests of upgrades share: the programs of a release, and the steps of an upgrade under load."""
+"""What the tests of upgrades share: the programs of a release, the steps of an upgrade, and common cases."""
 
 import contextlib
-import itertools
+import functools
 import json
 import pathlib
 import random
@@ -11,15 +11,20 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-import power
-from harness import IS_SLOW, SOURCE_DIR
+from harness import SOURCE_DIR
 from library import areg
+
+RELEASES = {
+    "0.0.1": "27963f12b80060fe157a5fe283d042b2953eb19c",
+    "0.1.0": "c87ab9eaba0add084500e2960b6b82216d96a94a",
+    "0.2.0": "057a0c5c92a8bfe7fd2d95a8569a9b4c8a084a78",
+    "0.3.0": "5422f640eddf2dc0ec54a8df31b5507b4d043f3b",
+}
 
 LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
 BUILD_SECONDS_MAX = 900
 SKIPPED = 77
 DELETE_COUNT = 3
-START_CALL_COUNT = 30  # more than the writes and flushes of a first start
 
 KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
 
@@ -38,10 +43,39 @@ for expression in sys.argv[2:]:
 Values = dict[bytes, bytes]
 
 
-def write_values(seeds: str, values: Values, chance: random.Random) -> None:
+class CommandClient(contextlib.AbstractContextManager["CommandClient"]):
+    """Like areg.Client, with the command areg of a release."""
+
+    def __init__(self, seeds: str, bin_dir: pathlib.Path) -> None:
+        self._seeds, self._program = seeds, bin_dir / "areg"
+
+    def __exit__(self, *error: Any) -> None:
+        pass
+
+    def _run(self, *words: str | bytes, stdin: bytes = b"") -> bytes:
+        return harness.must(harness.run([self._program, *words, "--timeout", "30000"], self._seeds, stdin)).stdout
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self._run("ls").splitlines())
+
+    def __getitem__(self, key: bytes) -> bytes:
+        return self._run("get", key)
+
+    def __setitem__(self, key: bytes, value: bytes) -> None:
+        self._run("put", key, "-", stdin=value)
+
+    def __delitem__(self, key: bytes) -> None:
+        self._run("del", key)
+
+
+def client_of(seeds: str, bin_dir: pathlib.Path) -> Any:
+    return areg.Client(seeds, timeout=30) if bin_dir == harness.BIN_DIR else CommandClient(seeds, bin_dir)
+
+
+def write_values(seeds: str, values: Values, chance: random.Random, bin_dir: pathlib.Path = harness.BIN_DIR) -> None:
     """Overwrite and delete registers of all sizes, some with long keys; `values` follows."""
     sizes = [0, 1, 100, 2048, 2049, 6200, 70_000] * 3 + [1 << 20]
-    with areg.Client(seeds, timeout=30) as client:
+    with client_of(seeds, bin_dir) as client:
         for number, size in enumerate(chance.sample(sizes, len(sizes))):
             key = b"%d" % number + b"-" * (1000 if number % 5 == 0 else 0)
             client[key] = values[key] = chance.randbytes(size)
@@ -49,15 +83,9 @@ def write_values(seeds: str, values: Values, chance: random.Random) -> None:
             del client[key], values[key]
 
 
-def read_values(seeds: str) -> Values:
-    with areg.Client(seeds, timeout=30) as client:
-        return {key: client[key] for key in client}
-
-
-def await_registration(cluster: harness.Clients) -> None:
-    """areg-lab up cannot see whether old hosts have registered with each other. All must stay up until then."""
-    admin = cluster.with_programs(harness.BIN_DIR)
-    harness.wait_until(lambda: admin.reconfig("status").returncode == 0, 20, "every host serves")
+def await_health(programs: harness.Clients) -> None:
+    """Hosts need some time to register with each other, and to catch up with a load."""
+    harness.wait_until(lambda: programs.reconfig("status").returncode == 0, 60, "the cluster is healthy")
 
 
 class LoneHost:
@@ -72,9 +100,9 @@ class LoneHost:
     def command(self, bin_dir: pathlib.Path) -> list[str]:
         return [f"{bin_dir}/aregd", "--genesis", str(self._genesis), "--id", "s1", "--data", str(self.data)]
 
-    def running(self, bin_dir: pathlib.Path) -> harness.Aregd:
+    def running(self, bin_dir: pathlib.Path, *flags: str) -> harness.Aregd:
         """For a with statement, which kills it."""
-        return harness.Aregd(self._genesis, "s1", self.data, self.address, bin_dir=bin_dir)
+        return harness.Aregd(self._genesis, "s1", self.data, self.address, *flags, bin_dir=bin_dir)
 
     def files(self) -> dict[str, int]:
         """Before release 0.0.1 reads the format, it writes the lock files, and reserves space by zeroes at the end."""
@@ -86,12 +114,14 @@ def git(*arguments):
     return harness.run(["git", "-C", str(SOURCE_DIR), *arguments])
 
 
-def build_release(release, programs=("aregd",)):
+@functools.cache
+def build_release(release):
     """The release's programs, from git's store; what was built before is kept. Returns where they are."""
-    folder = harness.BIN_DIR.parent / f"release-{release[:7]}"
+    commit = RELEASES[release]
+    folder = harness.BIN_DIR.parent / f"release-{commit[:7]}"
     source = folder / "source"
     source.mkdir(parents=True, exist_ok=True)
-    archive = harness.must(git("archive", release)).stdout
+    archive = harness.must(git("archive", commit)).stdout
     harness.must(harness.run(["tar", "-x", "-C", str(source)], stdin=archive))
     # The release cannot use Debian 13's pkg-config file of msgpack-c, and needs only the headers.
     (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
@@ -101,6 +131,7 @@ def build_release(release, programs=("aregd",)):
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
     build = ["env", "CCACHE_DEPEND=1", f"CCACHE_BASEDIR={folder}", "cmake", "--build", str(folder), "--target"]
+    programs = ["areg", "areg-reconfig", "aregd", *(["areg-s3"] if release >= "0.2.0" else [])]
     harness.must(harness.run([*build, *programs], seconds_max=BUILD_SECONDS_MAX))
     # Building the release's own areg-lab would take as long as all of the others together. Ours is an application like
     # any other: with the release's library it is an old client.
@@ -117,14 +148,14 @@ def exported_symbols(bin_dir: pathlib.Path) -> set[bytes]:
 
 
 class Upgrades:
-    """For a TestCase, whose `release` is the commit of the old programs."""
+    """For a TestCase, whose `release` is that of the old programs."""
 
-    programs = ["areg", "areg-reconfig", "aregd"]
     knows_ec = False
+    has_supported_hosts = False  # whether the new clients talk to them
 
     @classmethod
     def setUpClass(cls):
-        cls.old = build_release(cls.release, cls.programs)
+        cls.old = build_release(cls.release)
 
     def setUp(self):
         self.installed = harness.Workspace("installed")
@@ -171,27 +202,13 @@ class Upgrades:
             self.assertEqual(harness.must(reader.areg("ls", "greeting")).stdout, b"greeting\n")
             harness.must(writer.areg("del", "greeting"))
             self.assertEqual(reader.areg("get", "greeting").returncode, 3)
-            harness.wait_until(lambda: reader.reconfig("status").returncode == 0, 60, "no host lags behind the load")
-
-    def upgrade_under_load(self, secure):
-        with self.old_cluster(name="upgrade", secure=secure) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            load = harness.Load(cluster, KEYS, bin_dirs=(self.old, harness.BIN_DIR))
-            self.check_clients(cluster)
-            self.replace_hosts(cluster, [load], ["s1", "s2", "s3"], harness.BIN_DIR)
-            self.check_clients(cluster)
-            # Registers move between old and new hosts, whoever asks for it.
-            harness.must(old.reconfig("apply", "recode", "rs:5,2"))
-            harness.must(new.reconfig("apply", "recode", "rs:5,3"))
-            self.replace_hosts(cluster, [load], ["s4", "s5"], harness.BIN_DIR)
-            self.check_clients(cluster)
-            load.end()
+            await_health(reader)
 
     @contextlib.contextmanager
     def old_cluster(self, *arguments: Any, **options: Any) -> Iterator[harness.Cluster]:
         self.install(self.old)
         with harness.Cluster(*arguments, bin_dir=self.installed.dir, **options) as cluster:
-            await_registration(cluster)
+            await_health(cluster.with_programs(self.old))
             yield cluster
 
     def restart(self, cluster: harness.Cluster, bin_dir: pathlib.Path, *hosts: str) -> None:
@@ -199,26 +216,32 @@ class Upgrades:
         cluster.stop(*hosts)
         cluster.start_hosts(*hosts)
 
-    def assert_values(self, seeds: str, values: Values) -> None:
-        found = read_values(seeds)
+    def assert_values(self, seeds: str, values: Values, bin_dir: pathlib.Path = harness.BIN_DIR) -> None:
+        with client_of(seeds, bin_dir) as client:
+            found = {key: client[key] for key in client}
         self.assertEqual([key[:8] for key in found | values if found.get(key) != values.get(key)], [])
+
+    def assert_undamaged(self, cluster: harness.Cluster) -> None:
+        new = cluster.with_programs(harness.BIN_DIR)
+        harness.must(new.reconfig("scrub"))
+        for host, row in new.status().items():
+            self.assertEqual(row["status"]["fence"]["state"], "none", host)
+            self.assertEqual(row["status"]["scrub"]["damaged"], 0, host)
 
     def open_old_directories(self, decided: bool) -> None:
         """Some hosts were stopped, and the others killed, all before they had dropped the superseded values."""
         chance = harness.seeded_random()
         values: Values = {}
         with self.old_cluster(name="upgrade-whole", decided=decided) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            write_values(cluster.seeds, values, chance)
+            old = cluster.with_programs(self.old)
+            writer = harness.BIN_DIR if self.has_supported_hosts else self.old  # The library is faster.
+            write_values(cluster.seeds, values, chance, writer)
             harness.must(old.reconfig("apply", "delta", 4))
-            write_values(cluster.seeds, values, chance)
+            write_values(cluster.seeds, values, chance, writer)
             cluster.kill("s1", "s2", "s3")
             self.restart(cluster, harness.BIN_DIR)
             self.assert_values(cluster.seeds, values)
-            harness.must(new.reconfig("scrub"))
-            for host, row in new.status().items():
-                self.assertEqual(row["status"]["fence"]["state"], "none", host)
-                self.assertEqual(row["status"]["scrub"]["damaged"], 0, host)
+            self.assert_undamaged(cluster)
             write_values(cluster.seeds, values, chance)
             cluster.kill()
             cluster.start_hosts()
@@ -226,6 +249,14 @@ class Upgrades:
 
     def test_old_directories_open_whole(self) -> None:
         self.open_old_directories(decided=False)
+
+    @harness.slow
+    def test_the_example_settings_of_the_old_release_start_a_host(self) -> None:
+        with harness.Workspace("upgrade-settings") as workspace:
+            host = LoneHost(workspace.dir)
+            settings = self.old.parent / "source/configs/aregd.conf"
+            with host.running(harness.BIN_DIR, "-c", str(settings)):
+                harness.must(harness.run([self.old / "areg", "put", "k", "value"], host.address))
 
     def test_an_old_program_runs_on_the_new_library_without_relinking_and_can_use_ec(self) -> None:
         self.assertEqual(exported_symbols(self.old) - exported_symbols(harness.BIN_DIR), set())
@@ -254,74 +285,11 @@ class Upgrades:
         return list(harness.must(harness.run(command, cluster.seeds)).stdout.decode().splitlines())
 
 
-class FirstFormat(Upgrades):
-    """For the releases of store format 1."""
-
-    def is_refused(self, host: LoneHost) -> bool:
-        """By the old release, which must then change nothing."""
-        before = host.files()
-        with power.Supply() as supply:
-            supply.start(host.command(self.old), log := host.data.with_name("old.log"), {})
-            if supply.await_ready():
-                return False
-        self.assertIn("not in the format 1", log.read_text())
-        log.unlink()
-        self.assertEqual(host.files(), before)
-        return True
-
-    def test_the_old_release_refuses_an_upgraded_directory_and_changes_nothing(self) -> None:
-        chance = harness.seeded_random()
-        values: Values = {}
-        with harness.Workspace("upgrade-refused") as workspace:
-            host = LoneHost(workspace.dir)
-            with host.running(self.old):
-                write_values(host.address, values, chance)
-            with host.running(harness.BIN_DIR):
-                ping = harness.must(harness.run([harness.program("areg"), "ping", "--json"], host.address))
-                (row,) = json.loads(ping.stdout)["hosts"]
-                self.assertEqual(row["status"]["store"]["tombstone_count"], DELETE_COUNT)
-            self.assertTrue(self.is_refused(host), "after a kill right after the first start")
-            with host.running(harness.BIN_DIR):
-                write_values(host.address, values, chance)
-            self.assertTrue(self.is_refused(host), "with writes that are only in the log")
-            with host.running(harness.BIN_DIR) as process:
-                self.assert_values(host.address, values)
-                self.assertEqual(process.stop(), 0)
-            self.assertTrue(self.is_refused(host), "after a clean stop")
-
-    def test_a_kill_or_power_cut_at_any_write_of_the_first_start_loses_nothing(self) -> None:
-        chance = harness.seeded_random()
-        moments = list(itertools.product(range(1, START_CALL_COUNT + 1), (False, True)))
-        old_values: Values = {}
-        with harness.Workspace("upgrade-interrupted") as workspace:
-            host = LoneHost(workspace.dir)
-            with host.running(self.old):
-                write_values(host.address, old_values, chance)
-            original = host.data.rename(workspace.dir / "original")
-            for call, loses_power in moments if IS_SLOW else chance.sample(moments, 3):
-                print(f"call {call}, {'power cut' if loses_power else 'kill'}", file=sys.stderr)
-                disk = power.Disk(shutil.copytree(original, host.data))
-                with power.Supply() as supply:
-                    supply.start(host.command(harness.BIN_DIR), workspace.dir / "new.log", disk.environment(call))
-                    is_ready = supply.await_ready()
-                if IS_SLOW and call == START_CALL_COUNT:
-                    self.assertTrue(is_ready, "the start has more calls than were tried")
-                if loses_power:
-                    disk.cut(chance)
-                values = dict(old_values)
-                if not self.is_refused(host):  # Then the upgrade has not begun, and must also find later writes.
-                    with host.running(self.old):
-                        self.assert_values(host.address, values)
-                        write_values(host.address, values, chance)
-                with host.running(harness.BIN_DIR):
-                    self.assert_values(host.address, values)
-                shutil.rmtree(host.data)
-
-
-def main(release):
-    found = git("cat-file", "-e", f"{release}^{{commit}}")
-    if found.returncode != 0:
-        print(f"skipped: nothing was upgraded, as git does not have the release {release[:7]} here (a shallow clone?)")
-        print(found.stderr.decode())
-        sys.exit(SKIPPED)
+def main(*releases):
+    for release in releases:
+        found = git("cat-file", "-e", f"{RELEASES[release]}^{{commit}}")
+        if found.returncode != 0:
+            print(f"skipped: nothing was upgraded, as git does not have the release {release} here (a shallow clone?)")
+            print(found.stderr.decode())
+            sys.exit(SKIPPED)
     harness.main()

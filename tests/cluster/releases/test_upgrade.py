@@ -1,18 +1,74 @@
 """Upgrades from release 0.3.0, the neighbour of this one."""
 
+import itertools
+import shutil
 import unittest
 
 import harness
 import upgrades
 from harness import must
-from map_upgrades import WithMap
+from map_upgrades import WithMap, start_loads
+from upgrades import Values, await_health, write_values
 
-RELEASE = "5422f640eddf2dc0ec54a8df31b5507b4d043f3b"
+RELEASE = "0.3.0"
 
 
 class Upgrade(WithMap, unittest.TestCase):
     release = RELEASE
     knows_ec = True
+    has_supported_hosts = True
+
+    def upgrade_with_a_map(self, secure):
+        releases = self.old, harness.BIN_DIR
+        with self.old_application(secure=secure) as (cluster, application):
+            old, new = (cluster.with_programs(bin_dir) for bin_dir in releases)
+            loads = start_loads(cluster, releases)
+            for hosts, admin, code in (["s1", "s2"], new, "rs:5,2"), (["s3", "s4"], old, "rs:5,3"), (["s5"], None, ""):
+                for writer, reader in releases, reversed(releases):
+                    application.write(writer)
+                    application.check(reader)
+                self.replace_hosts(cluster, loads, hosts, harness.BIN_DIR)
+                if admin:  # Data moves between old and new hosts, and the rebalancer is a new one.
+                    must(admin.reconfig("pool", "set", "orders", "--code", code))
+            must(new.reconfig("host", "add", *cluster.add_hosts("s6")))
+            await_health(new)
+            self.check_clients(cluster)
+            for reader in releases:
+                application.check(reader)
+
+            for pool in "default", "orders", "objects":
+                must(new.reconfig("pool", "set", pool, "--code", "ec:3+2"))
+            cluster.kill("s1", "s2")
+            for load in loads:
+                load.wait_for_progress()
+                load.end()
+            application.check(harness.BIN_DIR)
+
+    def test_no_operation_fails_while_hosts_are_upgraded_one_by_one_and_all_pools_change_to_ec(self):
+        self.upgrade_with_a_map(secure=False)
+
+    def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
+        self.upgrade_with_a_map(secure=True)
+
+    def upgrade_without_a_map(self, secure):
+        with self.old_cluster(name="upgrade", secure=secure) as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+            load = harness.Load(cluster, upgrades.KEYS, bin_dirs=(self.old, harness.BIN_DIR))
+            self.check_clients(cluster)
+            self.replace_hosts(cluster, [load], ["s1", "s2", "s3"], harness.BIN_DIR)
+            self.check_clients(cluster)
+            # Registers move between old and new hosts, whoever asks for it.
+            must(old.reconfig("apply", "recode", "rs:5,2"))
+            must(new.reconfig("apply", "recode", "rs:5,3"))
+            self.replace_hosts(cluster, [load], ["s4", "s5"], harness.BIN_DIR)
+            self.check_clients(cluster)
+            load.end()
+
+    @harness.slow
+    def test_no_operation_fails_while_a_plain_pool_without_a_map_is_upgraded_and_recoded(self):
+        for secure in False, True:
+            with self.subTest(secure=secure):
+                self.upgrade_without_a_map(secure)
 
     def test_handoffs_pass_between_releases_while_an_ec_cluster_without_a_map_is_upgraded(self):
         with self.old_cluster(3, "ec:2+1", "upgrade-ec", transactional=True, shards=2) as cluster:
@@ -21,7 +77,7 @@ class Upgrade(WithMap, unittest.TestCase):
                                 bin_dirs=(self.old, harness.BIN_DIR))
             for delta, (host, admin) in enumerate(zip(cluster.ids, (new, old, new)), 4):
                 self.replace_hosts(cluster, [load], [host], harness.BIN_DIR)
-                harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, f"{host} has caught up")
+                await_health(new)
                 must(admin.reconfig("apply", "delta", delta))
                 self.assertEqual(b"not yet upgraded" in new.reconfig("status").stdout, host != "s3")
             load.end()
@@ -57,6 +113,62 @@ class Upgrade(WithMap, unittest.TestCase):
         with harness.Cluster(3, "repl:3", "upgrade-plan", sync="none") as cluster:
             self.assertIn(b"before release 0.3.0", must(cluster.reconfig("plan", "recode", "ec:2+1")).stdout)
             self.assertNotIn(b"before release", must(cluster.reconfig("plan", "recode", "rs:3,1")).stdout)
+
+    @harness.slow
+    def test_hosts_of_each_release_fence_an_outdated_copy_that_runs_the_other(self):
+        releases = itertools.permutations((self.old, harness.BIN_DIR))
+        for (others, own), secure in itertools.product(releases, (False, True)):
+            trio = self.old_cluster(3, "repl:3", "upgrade-fence", secure=secure)
+            with self.subTest(own=own, secure=secure), trio as cluster:
+                client = cluster.with_programs(harness.BIN_DIR)
+                if others != self.old:
+                    self.restart(cluster, others, "s1", "s3")
+                must(client.areg("put", "k", "old"))
+                cluster.stop("s2", "s3")
+                shutil.copytree(cluster.dir / "s2", cluster.dir / "copy")
+                self.install(own)
+                cluster.start_hosts("s2")
+                must(client.areg("put", "k", "new"))
+                # A host that starts asks all others, so s3 is a witness without waiting for a heartbeat.
+                self.install(others)
+                cluster.start_hosts("s3")
+                self.install(own)
+                cluster.stop("s2")
+                shutil.rmtree(cluster.dir / "s2")
+                (cluster.dir / "copy").rename(cluster.dir / "s2")
+                cluster.start_hosts("s2")
+                self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
+
+    @harness.slow
+    def test_the_old_release_opens_the_directories_again(self):
+        with self.old_application() as (cluster, application):
+            for bin_dir in harness.BIN_DIR, self.old:
+                cluster.kill("s1", "s2")
+                self.restart(cluster, bin_dir)
+                application.check(bin_dir)
+                must(cluster.with_programs(bin_dir).reconfig("pool", "set", "orders", "--code", "ec:3+2"))
+                application.write(bin_dir)
+            self.assert_undamaged(cluster)
+
+    @harness.slow
+    def test_an_admin_can_return_by_rebuilding_a_host_or_by_an_export(self) -> None:
+        values: Values = {}
+        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
+            self.restart(cluster, harness.BIN_DIR, "s1")
+            write_values(cluster.seeds, values, harness.seeded_random())
+            cluster.stop("s1")
+            shutil.rmtree(cluster.dir / "s1")
+            self.install(self.old)
+            cluster.start_hosts("s1")
+            must(cluster.with_programs(self.old).reconfig("apply", "replace", "s1", "s1"))
+            cluster.stop("s2")
+            self.assert_values(cluster.seeds, values)
+
+            self.restart(cluster, harness.BIN_DIR)
+            export = must(cluster.with_programs(harness.BIN_DIR).areg("export")).stdout
+        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
+            must(cluster.with_programs(harness.BIN_DIR).areg("import", "-", stdin=export))
+            self.assert_values(cluster.seeds, values)
 
 
 if __name__ == "__main__":
