@@ -9,7 +9,7 @@ foreach(test fragment_file register store store_checkpoints store_damage store_f
     target_sources(test_server_store_${test} PRIVATE bench.c model.c)
 endforeach()
 target_sources(test_server_store_store_power PRIVATE tape.c)
-target_link_options(test_server_store_fragment_file PRIVATE -Wl,--wrap=syscall)
+target_link_options(test_server_store_fragment_file PRIVATE -Wl,--wrap=clock_gettime,--wrap=syscall)
 target_link_options(test_server_store_store_checkpoints PRIVATE
     -Wl,--wrap=clock_gettime,--wrap=pthread_cond_signal,--wrap=pthread_cond_timedwait,--wrap=pthread_create
     -Wl,--wrap=pthread_mutex_unlock)

@@ -32,6 +32,8 @@ struct fault {
 static struct {
     struct fault faults[FAULT_COUNT_MAX];
     unsigned fault_count;
+    const char *interrupted_pattern;
+    void (*event)(void);
     bool has_failed;
     char failed[CALL_BYTES];
     char last[CALL_BYTES];
@@ -65,6 +67,12 @@ void calls_fail(const char *pattern, unsigned skipped_count, int code)
 void calls_fail_all(const char *pattern, int code)
 {
     fault_add((struct fault){.pattern = pattern, .code = code, .is_lasting = true});
+}
+
+void calls_interrupt(const char *pattern, void (*event)(void))
+{
+    calls.interrupted_pattern = pattern;
+    calls.event = event;
 }
 
 const char *calls_calm(void)
@@ -111,13 +119,22 @@ static bool fault_strikes(struct fault *fault, const char *call)
     return call_matches(call, fault->pattern) && (fault->is_lasting || fault->skipped_count-- == 0);
 }
 
+static void interrupt(const char *call)
+{
+    if (calls.interrupted_pattern && call_matches(call, calls.interrupted_pattern)) {
+        calls.interrupted_pattern = NULL;
+        calls.event();
+    }
+}
+
 /** What happens to this call; 0: nothing. */
 static int fate(const char *name, const char *file)
 {
     char call[CALL_BYTES];
-    if (calls.fault_count == 0 && !calls.recorded_pattern)
+    if (calls.fault_count == 0 && !calls.recorded_pattern && !calls.interrupted_pattern)
         return 0;
     snprintf(call, sizeof call, "%s%s%s", name, file ? " " : "", file ? file : "");
+    interrupt(call);
     calls.run_count = strcmp(call, calls.last) == 0 ? calls.run_count + 1 : 0;
     memcpy(calls.last, call, sizeof call);
     const size_t used_bytes = strlen(calls.recorded);
@@ -324,6 +341,7 @@ ALLOCATION(aligned_alloc, (size_t alignment, size_t bytes), (alignment, bytes))
 #define LMDB_END(name, type)                                                                                           \
     WRAPPER(void, name, (type * handle))                                                                               \
     {                                                                                                                  \
+        interrupt(#name);                                                                                              \
         calls.open_count -= handle != NULL;                                                                            \
         __real_##name(handle);                                                                                         \
     }

@@ -25,6 +25,8 @@ void calls_reset(void);
 /** Of the calls that match, let one fail after `skipped_count` others. Long runs of the same call count as 4. */
 void calls_fail(const char *pattern, unsigned skipped_count, int code);
 void calls_fail_all(const char *pattern, int code);
+/** Something else happens just before the next call that matches, as on another thread. */
+void calls_interrupt(const char *pattern, void (*event)(void));
 /** End all failures. Returns the first call that has failed, lent until the next failure; NULL: none has. */
 const char *calls_calm(void);
 bool call_matches(const char *call, const char *pattern);

@@ -48,8 +48,10 @@ static struct {
     unsigned direct_read_count;
     long failing_call; /* of the system calls that have no function; it fails once */
     int call_errno;
-    int context_count;    /* for batches of reads */
-    bool is_cold;         /* the page cache seems to have nothing */
+    int context_count; /* for batches of reads */
+    bool is_cold;      /* the page cache seems to have nothing */
+    bool cannot_ask;   /* whether it has a page */
+    void *asked_page;
     uint64_t first_block; /* the earlier ones count as used, but are holes */
 } disk;
 static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
@@ -102,12 +104,24 @@ __attribute__((visibility("default"))) int fallocate(int descriptor, int mode, o
 __attribute__((visibility("default"))) int mincore(void *at, size_t bytes, unsigned char *flags)
 {
     *flags = 0;
+    disk.asked_page = at;
+    if (disk.cannot_ask)
+        return -1;
     return disk.is_cold ? 0 : (int)syscall(SYS_mincore, at, bytes, flags);
 }
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
 long __real_syscall(long number, ...);
 long __wrap_syscall(long number, long a, long b, long c, long d, long e);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+
+/* Each punch takes 50 ms. */
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    (void)clock;
+    *now = (struct timespec){.tv_sec = 1000 + disk.punch_count / 20, .tv_nsec = disk.punch_count % 20 * 50000000L};
+    return 0;
+}
 
 long __wrap_syscall(long number, long a, long b, long c, long d, long e)
 {
@@ -232,6 +246,12 @@ static void three_of_four_cold_reads_bypass_the_cache(void **state)
             assert_reads_back(bytes);
         assert_in_range(disk.direct_read_count, 11, 13);
     }
+    assert_int_equal(msync(disk.asked_page, 1, MS_ASYNC), -1); /* It is no longer mapped. */
+    disk.cannot_ask = true;
+    disk.direct_read_count = 0;
+    for (unsigned i = 0; i < 2; i++)
+        assert_reads_back(LARGE_BYTES);
+    assert_int_equal(disk.direct_read_count, 0);
 }
 
 static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt(void **state)
@@ -513,6 +533,23 @@ static void a_write_during_the_punching_gets_other_blocks(void **state)
     assert_int_equal(fragment_file_usage(&disk.file).used_bytes, first_offset() + LARGE_BYTES);
 }
 
+static void punching_stops_after_a_tenth_of_a_second_and_goes_on_with_the_next_call(void **state)
+{
+    (void)state;
+    store_all();
+    for (unsigned i = 0; i < 10; i += 2)
+        drop(i, i + 1);
+    fragment_file_begin(&disk.file, 1);
+    assert_false(fragment_file_reclaim_begin(&disk.file, 0));
+    for (unsigned call = 1; call <= 3; call++) {
+        assert_true(fragment_file_reclaim_begin(&disk.file, BLOCK_IDLE_NS));
+        fragment_file_reclaim(&disk.file);
+        fragment_file_reclaim_end(&disk.file);
+        assert_space(STORED_COUNT - (call < 3 ? 2 * call : 5));
+        assert_int_equal(disk.file.punch_errno, 0);
+    }
+}
+
 static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void **state)
 {
     (void)state;
@@ -609,6 +646,7 @@ static void a_fragment_in_many_extents_is_read_whole_in_every_way(void **state)
     write_cold_fragment(BYTES);
     assert_int_equal(disk.extent_count, 4);
     assert_reads_back(BYTES);
+    assert_int_equal(disk.direct_read_count, 0);
     assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, 4, BYTES, &checksum), AREG_OK);
     assert_int_equal(checksum, checksum_fragment(slice_borrow(fragment, BYTES)));
     for (uint64_t i = 0; i < 4; i++) {
@@ -649,7 +687,7 @@ static int set_up(void **state)
     disk.direct_count = disk.direct_read_count = 0;
     disk.direct_errno = 0;
     disk.punch_errno = 0;
-    disk.is_full = disk.is_cold = false;
+    disk.is_full = disk.is_cold = disk.cannot_ask = false;
     disk.write_bytes_max = 0;
     return 0;
 }
@@ -688,6 +726,7 @@ int main(void)
         NEAR_AND_FAR(probes_vouch_only_for_fragments_that_the_disk_has_intact),
         NEAR_AND_FAR(blocks_return_to_the_file_system_when_their_last_reader_has_ended),
         WITH_FILE(a_write_during_the_punching_gets_other_blocks),
+        WITH_FILE(punching_stops_after_a_tenth_of_a_second_and_goes_on_with_the_next_call),
         NEAR_AND_FAR(a_start_returns_the_free_blocks_that_it_finds_and_skips_holes),
         NEAR_AND_FAR(a_file_system_without_holes_gets_the_end_of_the_file_back),
         WITH_FILE(blocks_that_could_not_be_punched_are_tried_again),

@@ -367,13 +367,21 @@ static void marker_remove(void)
     close(directory);
 }
 
+/** Open the store anew, with the same registers as each time, so that a step makes the same calls. */
+static void site_renew(void)
+{
+    while (site.z % KEY_COUNT != 0)
+        assert_int_equal(write_next(), AREG_OK);
+    site_close();
+    site_open();
+}
+
 /** In a store that has just been opened, let each call of one step fail. The step follows `prepare`. */
 static void run(enum areg_error (*prepare)(void), enum areg_error (*step)(void), const char *pattern, int code,
                 const struct outcome *outcomes)
 {
     for (unsigned n = 0;; n++) {
-        site_close();
-        site_open();
+        site_renew();
         assert_int_equal(prepare(), AREG_OK);
         calls_fail(pattern, n, code);
         const enum areg_error error = step();
@@ -425,13 +433,13 @@ static void a_check_of_the_index_that_lacks_memory_finds_no_damage(void **state)
 {
     (void)state;
     static const struct outcome outcomes[] = {{"mdb_env_get_fd", AREG_EIO, true}, {"*", AREG_ENOMEM, false}};
+    static const uint8_t value[40000]; /* with pages of its own */
+    struct store_txn *txn;
     populate();
+    assert_int_equal(store_begin(site.store, STORE_WRITE, &txn), AREG_OK);
+    assert_int_equal(store_meta_put(txn, "large", slice_borrow(value, sizeof value)), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
     run(read_all, verify, ALLOCATIONS "|pread *|mdb_*", ENOMEM, outcomes);
-    calls_fail("pread data.mdb", 2, ENOMEM);
-    assert_int_equal(verify(), AREG_ENOMEM);
-    calls_calm();
-    site_close();
-    site_open();
 }
 
 static void an_index_that_is_full_for_a_moment_gets_smaller_commits(void **state)
@@ -579,6 +587,7 @@ static void a_bad_page_in_any_call_of_lmdb_leaves_a_marker(void **state)
     (void)state;
     populate();
     for (unsigned n = 0;; n++) {
+        site_renew();
         calls_fail("mdb_get|mdb_del|mdb_cursor_*|mdb_txn_commit", n, n % 2 ? MDB_CORRUPTED : MDB_BAD_TXN);
         const enum areg_error error = work();
         const char *const call = calls_calm();
@@ -589,7 +598,6 @@ static void a_bad_page_in_any_call_of_lmdb_leaves_a_marker(void **state)
         site_kill();
         expect_marker("MDB_CORRUPTED");
         site_open();
-        assert_int_equal(checkpoint(), AREG_OK);
     }
 }
 

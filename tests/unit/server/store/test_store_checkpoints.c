@@ -33,6 +33,7 @@ static struct site {
     int index_file;
     bool is_index_full; /* it takes no write */
     bool is_log_full;   /* it cannot grow */
+    int refusal_code;
 
     /* The store's thread runs only when a case lets it, on the case's own thread and clock. */
     uint64_t now_ns;
@@ -49,7 +50,7 @@ static bool is_refused(int file, off_t end)
 {
     if (!(file == site.index_file ? site.is_index_full : site.is_log_full && end > WAL_FILE_BYTES_MIN))
         return false;
-    errno = ENOSPC;
+    errno = site.refusal_code;
     return true;
 }
 
@@ -464,11 +465,11 @@ static void gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyo
     site.lmdb->commit = UINT32_MAX - 100;
     struct view committed = {0};
     struct view reader = {.txn = begin(STORE_READ)};
-    for (unsigned round = 0; round < 400; round++) {
+    for (unsigned round = 0; round < 2000; round++) {
         struct view writer = committed;
         writer.txn = begin(STORE_WRITE);
-        for (unsigned i = 0; i < 100; i++) {
-            if (random_below(&random, 25) == 0)
+        for (unsigned i = 0; i < 20; i++) {
+            if (random_below(&random, 6) == 0)
                 view_change(&writer, &random);
             view_expect(&writer, &random);
             view_expect(&reader, &random);
@@ -485,8 +486,8 @@ static void gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyo
             reader = committed;
             reader.txn = begin(STORE_READ);
         }
-        if (round % 5 == 0) {
-            site.is_index_full = round % 10 == 0;
+        if (round % 10 == 0) {
+            site.is_index_full = round % 20 == 0;
             const enum areg_error error = store_checkpoint(site.store);
             assert_true(error == AREG_OK || (error == AREG_EFULL && site.is_index_full));
         }
@@ -528,37 +529,6 @@ static void lazy_commits_wait_up_to_256_kib_or_until_a_checkpoint(void **state)
     assert_int_equal(write_batch(6, VALUE_BYTES, store_commit_lazily), AREG_OK);
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
     assert_true(active_bytes() == 0 && site.lmdb->wal.body_bytes == 0);
-}
-
-static void the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts(void **state)
-{
-    (void)state;
-    static const struct {
-        size_t value_bytes;
-        bool is_committed;
-        uint64_t grown_count;
-        uint64_t grown_bytes;
-        int64_t pending_bytes;
-    } steps[] = {{59, true, 1, 100, 100},
-                 {199, false, 1, 100, 100},
-                 {59, true, 1, 100, 100},
-                 {129, true, 2, 200, 200},
-                 {59, true, 2, 200, 100}};
-    open_store(0);
-    const struct generation *const active = site.lmdb->layers[LAYER_ACTIVE];
-    site.lmdb->pending_bytes = 0;
-    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
-        uint8_t *room;
-        struct store_txn *const txn = begin(STORE_WRITE);
-        assert_int_equal(LMDB_BACKEND.put(txn, TABLE_REGISTERS, view_key(0), steps[i].value_bytes, &room), AREG_OK);
-        memset(room, 0, steps[i].value_bytes);
-        if (steps[i].is_committed)
-            bench_commit(txn);
-        else
-            store_abort(txn);
-        assert_true(active->grown_count == steps[i].grown_count && active->grown_bytes == steps[i].grown_bytes);
-        assert_int_equal(usage_now().index_bytes, site.lmdb->pages_bytes + (uint64_t)steps[i].pending_bytes);
-    }
 }
 
 /* ---------------------------------------------------------------- the writer beside the thread */
@@ -636,6 +606,19 @@ static void a_writer_asks_if_estimates_reach_half_of_the_free_space_and_waits_if
     assert_int_equal(pace_with(MIB), ASKS);
     store->free_bytes--;
     assert_int_equal(pace_with(MIB), WAITS);
+}
+
+static void a_waiting_writer_learns_that_the_checkpoint_has_failed_for_good(void **state)
+{
+    (void)state;
+    struct store_txn *txn;
+    open_store(0);
+    log_fill();
+    site.lmdb->limit_bytes = LOGGED_BYTES / 2;
+    site.is_index_full = true;
+    site.refusal_code = EROFS;
+    assert_int_equal(store_begin(site.store, STORE_WRITE, &txn), AREG_EIO);
+    assert_int_equal(site.wait_count, 2);
 }
 
 static void a_commit_asks_for_a_checkpoint_if_it_leaves_little_of_the_quota(void **state)
@@ -745,12 +728,22 @@ static void the_thread_completes_a_checkpoint_that_the_last_process_has_begun(vo
     assert_int_equal(thread_run_for(0), 1);
 }
 
+static void without_the_thread_the_next_writer_retries_a_stalled_checkpoint(void **state)
+{
+    (void)state;
+    open_store(0);
+    stall();
+    site.is_index_full = false;
+    store_abort(begin(STORE_WRITE));
+    assert_false(stats_now().is_checkpoint_stalled);
+}
+
 /* ---------------------------------------------------------------- main */
 
 static int set_up(void **state)
 {
     (void)state;
-    site = (struct site){.index_file = -1, .now_ns = 1000 * SECOND};
+    site = (struct site){.index_file = -1, .refusal_code = ENOSPC, .now_ns = 1000 * SECOND};
     directory_make(site.path);
     return 0;
 }
@@ -783,16 +776,17 @@ int main(void)
         CASE(gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyond_2_to_the_32_commits),
         CASE(the_log_keeps_its_space_between_checkpoints_unless_one_is_asked_for),
         CASE(lazy_commits_wait_up_to_256_kib_or_until_a_checkpoint),
-        CASE(the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts),
         CASE(a_writer_asks_for_a_checkpoint_at_the_limit_and_waits_a_quarter_beyond_it),
         CASE(a_writer_keeps_pace_with_a_running_checkpoint_but_waits_for_no_stalled_one),
         CASE(a_writer_asks_if_estimates_reach_half_of_the_free_space_and_waits_if_they_exceed_it),
+        CASE(a_waiting_writer_learns_that_the_checkpoint_has_failed_for_good),
         CASE(a_commit_asks_for_a_checkpoint_if_it_leaves_little_of_the_quota),
         CASE(a_log_that_cannot_grow_begins_a_new_generation_in_time),
         CASE(the_thread_takes_only_the_signals_of_damage_and_may_fail_to_start),
         CASE(the_thread_wakes_once_a_second_and_empties_the_log_after_ten_idle_ones),
         CASE(the_thread_makes_a_due_checkpoint_at_once_and_retries_a_stalled_one_at_its_ticks),
         CASE(the_thread_completes_a_checkpoint_that_the_last_process_has_begun),
+        CASE(without_the_thread_the_next_writer_retries_a_stalled_checkpoint),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 #include "bench.h"
 #include "calls.h"
 
+#include "core/base/time_units.h"
+#include "core/os/clock.h"
 #include "server/store/store_lmdb.h"
 #include "server/store/store_lmdb_env.h"
 
@@ -326,9 +328,16 @@ static void the_stand_in_for_the_lock_file_is_removed_and_is_dispensable(void **
         calls_calm();
         assert_int_equal(unlinkat(site.directory, "lock.mdb", 0) == 0, i > 0);
     }
-    calls_fail("open lock.mdb", 0, CALL_GETS_DESCRIPTOR_0);
+    for (unsigned n = 1; n <= 2; n++) {
+        calls_fail("open directory|open lock.mdb", n, CALL_GETS_DESCRIPTOR_0);
+        assert_int_equal(try_open(), AREG_OK);
+        assert_int_equal(size_of("lock.mdb"), -1);
+        site_close();
+        calls_calm();
+    }
+    calls_fail("open directory", 1, EMFILE);
     assert_int_equal(try_open(), AREG_OK);
-    assert_int_equal(size_of("lock.mdb"), -1);
+    assert_true(size_of("lock.mdb") > 0);
 }
 
 static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib(void **state)
@@ -363,6 +372,208 @@ static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyon
     }
 }
 
+/* By the wall clock, each of their deadlines would have passed, and the waiting thread would spin. */
+static void the_waits_of_a_store_follow_the_monotonic_clock(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(), AREG_OK);
+    pthread_cond_t *const events[] = {&site.lmdb->wake, &site.lmdb->progress};
+    pthread_mutex_lock(&site.lmdb->writer_lock);
+    for (size_t i = 0; i < 2; i++) {
+        const uint64_t until_ns = clock_now_ns() + SECOND / 1000;
+        const struct timespec until = {(time_t)(until_ns / SECOND), (long)(until_ns % SECOND)};
+        while (pthread_cond_timedwait(events[i], &site.lmdb->writer_lock, &until) == 0)
+            continue;
+        assert_true(clock_now_ns() >= until_ns);
+    }
+    pthread_mutex_unlock(&site.lmdb->writer_lock);
+}
+
+static void register_change(const struct stored_register *now)
+{
+    struct store_txn *txn;
+    const struct slice key = slice_borrow("rotten", 6);
+    assert_int_equal(store_begin(site.store, STORE_WRITE, &txn), AREG_OK);
+    assert_int_equal(now ? store_register_put(txn, 1, key, now) : store_register_delete(txn, 1, key), AREG_OK);
+    bench_commit(txn);
+    assert_int_equal(store_checkpoint(site.store), AREG_OK);
+}
+
+static void rot_and_delete(void)
+{
+    static uint8_t image[1 << 18];
+    const int file = openat(site.directory, "data.mdb", O_RDWR);
+    const uint8_t *const end = image + pread(file, image, sizeof image, 0);
+    for (uint8_t *at = image; (at = memmem(at, (size_t)(end - at), "rotten", 6)) != NULL; at++)
+        assert_int_equal(pwrite(file, &(uint8_t){at[6] ^ 1}, 1, at + 6 - image), 1);
+    close(file);
+    register_change(NULL);
+}
+
+static void a_check_that_began_before_a_corrupt_record_was_deleted_leaves_the_sums_void(void **state)
+{
+    (void)state;
+    static const struct stored_register empty = {.trimmed = {1, 1}};
+    assert_int_equal(try_open(), AREG_OK);
+    register_change(&empty);
+    calls_interrupt("mdb_txn_abort", rot_and_delete);
+    assert_int_equal(store_index_verify(site.store), AREG_OK);
+    assert_true(site.lmdb->void_commit != 0);
+    for (unsigned i = 0; i < 2; i++) {
+        register_change(i ? NULL : &empty);
+        assert_int_equal(store_index_verify(site.store), AREG_OK);
+    }
+}
+
+/* ---------------------------------------------------------------- the file of fragments */
+
+enum { RUN_BLOCKS = HEADROOM_BYTES / BLOCK_BYTES };
+
+static struct fragment_file *fragments_open(bool cannot_reserve)
+{
+    static struct fragment_file file;
+    const struct disk_traits traits = {.unit_count = 1, .cannot_reserve = cannot_reserve};
+    assert_int_equal(fragment_file_open(&file, site.directory, traits), AREG_OK);
+    return &file;
+}
+
+/** Claim blocks of the sparse file, and free them. */
+static void blocks_leave(struct fragment_file *file, struct extent extent)
+{
+    assert_int_equal(fragment_file_claim(file, extent), AREG_OK);
+    assert_int_equal(fragment_file_drop(file, &extent, 1, 1), AREG_OK);
+    fragment_file_end(file, true);
+    fragment_file_begin(file, 1);
+}
+
+static void blocks_return(struct fragment_file *file)
+{
+    static uint64_t now_ns;
+    for (unsigned i = 0; i < 2; i++) {
+        if (fragment_file_reclaim_begin(file, now_ns += BLOCK_IDLE_NS)) {
+            fragment_file_reclaim(file);
+            fragment_file_reclaim_end(file);
+        }
+    }
+    calls_calm();
+}
+
+static void the_end_is_cut_off_only_if_the_new_headroom_is_there_or_cannot_exist(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *call;
+        unsigned skipped_count; /* the punch */
+        int code;
+        bool cannot_reserve;
+        off_t bytes;
+    } cases[] = {{"", 0, 0, false, HEADROOM_BYTES},
+                 {"", 0, 0, true, -1},
+                 {"fallocate *", 1, EOPNOTSUPP, false, 0},
+                 {"fallocate *", 1, ENOSPC, false, -1},
+                 {"ftruncate *", 0, EIO, false, -1}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct fragment_file *const file = fragments_open(cases[i].cannot_reserve);
+        assert_int_equal(ftruncate(file->descriptor, 3 * (off_t)HEADROOM_BYTES), 0);
+        blocks_leave(file, (struct extent){0, RUN_BLOCKS - (cases[i].cannot_reserve ? 1 : 0)});
+        fragment_file_keep_headroom(file);
+        calls_fail(cases[i].call, cases[i].skipped_count, cases[i].code);
+        blocks_return(file);
+        assert_int_equal(size_of("fragments"), cases[i].bytes < 0 ? 3 * (off_t)HEADROOM_BYTES : cases[i].bytes);
+        assert_int_equal(file->blocks.end == 0, cases[i].bytes >= 0);
+        assert_int_equal(fragment_file_usage(file).headroom_bytes, i == 1 || i == 2 ? 0 : HEADROOM_BYTES);
+        fragment_file_close(file);
+        assert_int_equal(unlinkat(site.directory, "fragments", 0), 0);
+    }
+}
+
+static void without_reservations_spare_blocks_stand_in_for_the_headroom(void **state)
+{
+    (void)state;
+    struct fragment_file *const file = fragments_open(true);
+    blocks_leave(file, (struct extent){0, 2 * RUN_BLOCKS});
+    blocks_return(file);
+    assert_int_equal(size_of("fragments"), HEADROOM_BYTES);
+    assert_int_equal(fragment_file_usage(file).file_bytes, HEADROOM_BYTES);
+    assert_int_equal(fragment_file_usage(file).headroom_bytes, 0);
+    fragment_file_close(file);
+}
+
+static void the_headroom_is_renewed_when_a_quarter_is_used_and_a_part_of_it_counts(void **state)
+{
+    (void)state;
+    struct fragment_file *const file = fragments_open(false);
+    assert_int_equal(fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, 0, MIB), 0);
+    calls_fail_all("fallocate *|fstat *", ENOSPC);
+    fragment_file_keep_headroom(file);
+    calls_calm();
+    assert_int_equal(fragment_file_usage(file).headroom_bytes, 0);
+    calls_fail("fallocate *", 0, ENOSPC);
+    fragment_file_keep_headroom(file);
+    assert_in_range(fragment_file_usage(file).headroom_bytes, probe().cannot_reserve ? 0 : MIB, 2 * MIB);
+    fragment_file_keep_headroom(file);
+    assert_int_equal(fragment_file_claim(file, (struct extent){0, RUN_BLOCKS / 4}), AREG_OK);
+    fragment_file_keep_headroom(file);
+    assert_int_equal(fragment_file_usage(file).headroom_bytes, 3 * MIB);
+    assert_int_equal(fragment_file_claim(file, (struct extent){RUN_BLOCKS / 4, 1}), AREG_OK);
+    fragment_file_keep_headroom(file);
+    assert_int_equal(fragment_file_usage(file).headroom_bytes, HEADROOM_BYTES);
+    fragment_file_close(file);
+}
+
+static void a_file_system_that_cannot_show_holes_is_taken_to_have_none(void **state)
+{
+    (void)state;
+    file_write("fragments", "x");
+    const int descriptor = openat(site.directory, "fragments", O_WRONLY);
+    assert_int_equal(ftruncate(descriptor, 5 * GIB + 1), 0);
+    close(descriptor);
+    for (unsigned n = 0; n < 2; n++) {
+        errno = ENXIO; /* It means nothing after a call that has worked. */
+        calls_fail("lseek *", n, EINVAL);
+        struct fragment_file *const file = fragments_open(false);
+        calls_calm();
+        assert_int_equal(fragment_file_usage(file).file_bytes, 5 * GIB + BLOCK_BYTES);
+        fragment_file_close(file);
+    }
+}
+
+static void a_write_of_scattered_blocks_that_fails_anywhere_frees_them_all(void **state)
+{
+    (void)state;
+    static const uint8_t bytes[2 * BLOCK_BYTES];
+    static const struct {
+        const char *call;
+        unsigned skipped_count;
+        int code;
+        enum areg_error error;
+    } cases[] = {{"realloc", 0, ENOMEM, AREG_ENOMEM},
+                 {"realloc", 1, ENOMEM, AREG_ENOMEM},
+                 {"pwritev *", 0, EIO, AREG_EIO},
+                 {"pwritev *", 1, ENOSPC, AREG_EFULL},
+                 {"pwritev *", 0, CALL_DOES_NOTHING, AREG_EIO}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct extent extents[EXTENT_COUNT_MAX];
+        uint32_t count;
+        struct fragment_file *const file = fragments_open(false);
+        const bool is_scattered = cases[i].code != ENOMEM;
+        if (is_scattered) {
+            blocks_leave(file, (struct extent){0, 4});
+            for (uint64_t block = 1; block < 4; block += 2)
+                assert_int_equal(fragment_file_claim(file, (struct extent){block, 1}), AREG_OK);
+        }
+        calls_fail(cases[i].call, cases[i].skipped_count, cases[i].code);
+        errno = EINTR;
+        assert_int_equal(fragment_file_write(file, slice_borrow(bytes, sizeof bytes), extents, &count), cases[i].error);
+        calls_calm();
+        assert_int_equal(fragment_file_usage(file).used_bytes, is_scattered ? sizeof bytes : 0);
+        calls_record("fsync *");
+        assert_int_equal(fragment_file_flush(file), AREG_OK);
+        assert_string_equal(calls_recorded(), "");
+        fragment_file_close(file);
+    }
+}
+
 /* ---------------------------------------------------------------- space */
 
 static struct usage usage_now(enum store_mode mode)
@@ -373,6 +584,14 @@ static struct usage usage_now(enum store_mode mode)
     assert_int_equal(lmdb_usage(txn, &usage), AREG_OK);
     store_abort(txn);
     return usage;
+}
+
+static void a_writer_renews_the_headroom_of_the_fragments(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(), AREG_OK);
+    assert_int_equal(usage_now(STORE_WRITE).block_headroom_bytes,
+                     site.lmdb->traits.cannot_reserve ? 0 : HEADROOM_BYTES);
 }
 
 static void the_figures_of_a_huge_store_add_up(void **state)
@@ -452,6 +671,39 @@ static void the_estimate_of_a_record_follows_the_layout_of_a_page(void **state)
     }
 }
 
+static void the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts(void **state)
+{
+    (void)state;
+    static const struct {
+        size_t value_bytes;
+        bool is_committed;
+        uint64_t grown_count;
+        uint64_t grown_bytes;
+        int64_t pending_bytes;
+    } steps[] = {{59, true, 1, 100, 100},
+                 {199, false, 1, 100, 100},
+                 {59, true, 1, 100, 100},
+                 {129, true, 2, 200, 200},
+                 {59, true, 2, 200, 100}};
+    assert_int_equal(try_open(), AREG_OK);
+    const struct generation *const active = site.lmdb->layers[LAYER_ACTIVE];
+    site.lmdb->pending_bytes = 0;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        uint8_t *room;
+        struct store_txn *txn;
+        assert_int_equal(store_begin(site.store, STORE_WRITE, &txn), AREG_OK);
+        assert_int_equal(LMDB_BACKEND.put(txn, TABLE_REGISTERS, slice_borrow("a", 1), steps[i].value_bytes, &room),
+                         AREG_OK);
+        memset(room, 0, steps[i].value_bytes);
+        if (steps[i].is_committed)
+            bench_commit(txn);
+        else
+            store_abort(txn);
+        assert_true(active->grown_count == steps[i].grown_count && active->grown_bytes == steps[i].grown_bytes);
+        assert_int_equal(usage_now(STORE_WRITE).index_bytes, site.lmdb->pages_bytes + (uint64_t)steps[i].pending_bytes);
+    }
+}
+
 /** What is allocated behind 5 GiB of full pages, if the memtable may add so much. */
 static uint64_t excess_for(uint64_t growth_bytes)
 {
@@ -526,9 +778,18 @@ int main(void)
         CASE(the_codes_of_lmdb_keep_their_meaning),
         CASE(the_stand_in_for_the_lock_file_is_removed_and_is_dispensable),
         CASE(space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib),
+        CASE(the_waits_of_a_store_follow_the_monotonic_clock),
+        CASE(a_check_that_began_before_a_corrupt_record_was_deleted_leaves_the_sums_void),
+        CASE(the_end_is_cut_off_only_if_the_new_headroom_is_there_or_cannot_exist),
+        CASE(without_reservations_spare_blocks_stand_in_for_the_headroom),
+        CASE(the_headroom_is_renewed_when_a_quarter_is_used_and_a_part_of_it_counts),
+        CASE(a_file_system_that_cannot_show_holes_is_taken_to_have_none),
+        CASE(a_write_of_scattered_blocks_that_fails_anywhere_frees_them_all),
+        CASE(a_writer_renews_the_headroom_of_the_fragments),
         CASE(the_figures_of_a_huge_store_add_up),
         CASE(a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full),
         CASE(the_estimate_of_a_record_follows_the_layout_of_a_page),
+        CASE(the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts),
         CASE(the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -431,6 +432,76 @@ static void an_open_store_notices_a_corrupt_record_of_a_fragment_and_a_repeated_
     store_close(store);
 }
 
+static void probes_vouch_for_intact_fragments_in_the_file_and_for_no_others(void **state)
+{
+    const struct site *const site = *state;
+    char why[STORE_WHY_BYTES];
+    struct store *store;
+    struct store_txn *txn;
+    const uint64_t places[] = {1, 2, PLACE_INLINE, 3};
+    struct fragment_probe probes[4];
+    struct stored_entry entry = entry_make((struct tag){1, 1}, BLOCK_BYTES);
+    slice_unref(&entry.payload);
+    populate(site);
+    record_set(site, INDEX_FRAGMENTS_NAME, BYTES(FRAGMENT_KEY("\2")), BYTES(""));
+    for (unsigned i = 0; i < 4; i++)
+        probes[i] = (struct fragment_probe){places[i], BLOCK_BYTES, entry.entry.fragment_checksum, false};
+    assert_int_equal(store_lmdb_open(&store, &(struct store_options){.path = site->path, .sync = true}, why), AREG_OK);
+    assert_int_equal(store_begin(store, STORE_READ, &txn), AREG_OK);
+    store_fragments_probe(txn, probes, 3); /* A single read would gain nothing. */
+    assert_false(probes[0].is_intact || probes[3].is_intact);
+    store_fragments_probe(txn, probes, 4);
+    const struct fragment_file *const file = &((struct lmdb_store *)store)->fragments;
+    unsigned long context = 0;
+    const bool may_batch = file->direct_descriptor >= 0 && syscall(SYS_io_setup, 1, &context) == 0;
+    store_abort(txn);
+    store_close(store);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(probes[i].is_intact, may_batch && (i == 0 || i == 3));
+}
+
+static void an_open_store_notices_that_the_disk_has_lost_its_last_meta_page(void **state)
+{
+    const struct site *const site = *state;
+    static uint8_t metas[2 * (32 << 10)];
+    struct store *store;
+    struct store_txn *txn;
+    assert_int_equal(open_store(site, &store), AREG_OK);
+    const size_t bytes = 2 * (size_t)((struct lmdb_store *)store)->page_bytes;
+    assert_int_equal(pread(site->file, metas, bytes, 0), bytes);
+    assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+    assert_int_equal(store_meta_put(txn, "a", BYTES("new")), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    assert_int_equal(store_checkpoint(store), AREG_OK);
+    assert_int_equal(pwrite(site->file, metas, bytes, 0), bytes);
+    assert_int_equal(store_index_verify(store), AREG_ECORRUPT);
+    store_close(store);
+    assert_int_equal(open_store(site, &store), AREG_ECORRUPT);
+}
+
+static void a_corrupt_register_that_shares_a_sum_with_a_record_keeps_it_from_proving_the_mirror(void **state)
+{
+    const uint64_t sum = index_key_hash(TABLE_HOST, BYTES("\2a")) % INDEX_SEAL_SUM_COUNT;
+    uint8_t key[] = "\0\0\0\1rotten ??";
+    struct store *store;
+    struct store_txn *txn;
+    for (uint16_t i = 0; i == 0 || index_key_hash(TABLE_REGISTERS, BYTES(key)) % INDEX_SEAL_SUM_COUNT != sum; i++)
+        memcpy(key + sizeof key - 3, &i, sizeof i);
+    assert_int_equal(open_store(*state, &store), AREG_OK);
+    assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+    uint8_t *room;
+    assert_int_equal(LMDB_BACKEND.put(txn, TABLE_REGISTERS, BYTES(key), 8, &room), AREG_OK);
+    memset(room, '?', 8);
+    txn->state.register_count++;
+    txn->state_changed = true;
+    assert_int_equal(store_commit(txn), AREG_OK);
+    store_close(store);
+    rot(*state, HOST_KEY_META, RECORD_SEAL_BYTES);
+    assert_int_equal(mend(*state), 1);
+    rot(*state, HOST_KEY_META, 0);
+    assert_int_equal(mend(*state), 0);
+}
+
 static void the_samples_are_the_oldest_the_newest_and_the_last_of_the_intact_large_fragments(void **state)
 {
     (void)state;
@@ -501,6 +572,9 @@ int main(void)
         CASE(each_record_of_a_fragment_needs_a_used_number_and_blocks_of_its_own),
         CASE(a_fragment_without_its_record_is_corrupt_and_can_be_deleted),
         CASE(an_open_store_notices_a_corrupt_record_of_a_fragment_and_a_repeated_key),
+        CASE(probes_vouch_for_intact_fragments_in_the_file_and_for_no_others),
+        CASE(an_open_store_notices_that_the_disk_has_lost_its_last_meta_page),
+        CASE(a_corrupt_register_that_shares_a_sum_with_a_record_keeps_it_from_proving_the_mirror),
         CASE(the_samples_are_the_oldest_the_newest_and_the_last_of_the_intact_large_fragments),
         CASE(the_sums_and_the_position_keep_their_stored_form),
     };
