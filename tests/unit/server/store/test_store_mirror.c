@@ -258,6 +258,42 @@ static void up_to_256_records_are_mended_at_once_but_none_of_a_store_in_use(void
     assert_int_equal(mend(site), 0);
 }
 
+static void an_index_beyond_4_gib_is_checked_watched_and_mended(void **state)
+{
+    struct site *const site = *state;
+    const off_t far_bytes = (off_t)9 << 29;
+    struct pages pages;
+    struct store *store;
+    struct store_txn *reader;
+    assert_int_equal(pages_init(&pages, site->file), AREG_OK);
+    pages_fini(&pages);
+    /* All pages up to there are lost to LMDB, and an old reader keeps the free ones from reuse. */
+    pages.newer.last_page = (size_t)far_bytes / pages.page_bytes;
+    const off_t meta_offset = (off_t)(pages.newer.commit % 2 * pages.page_bytes + sizeof(size_t) + 8);
+    assert_int_equal(pwrite(site->file, &pages.newer, sizeof pages.newer, meta_offset), sizeof pages.newer);
+    assert_int_equal(ftruncate(site->file, far_bytes + (off_t)pages.page_bytes), 0);
+    assert_int_equal(open_store(site, &store), AREG_OK);
+    assert_int_equal(store_begin(store, STORE_READ, &reader), AREG_OK);
+    for (uint32_t i = 0; i < 10; i++) {
+        struct store_txn *txn;
+        assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+        assert_int_equal(store_meta_put(txn, "b", slice_borrow(&i, sizeof i)), AREG_OK);
+        assert_int_equal(store_commit(txn), AREG_OK);
+        assert_int_equal(store_index_verify(store), AREG_OK);
+    }
+    store_abort(reader);
+    store_close(store);
+    rot(site, HOST_KEY_STATE, 0);
+    assert_true(site->places[0].offset > far_bytes);
+    assert_int_equal(mend(site), 1);
+    assert_int_equal(open_store(site, &store), AREG_OK);
+    const struct lmdb_store *const lmdb = (struct lmdb_store *)store;
+    assert_true(lmdb->pages_end_bytes > (uint64_t)far_bytes);
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+    assert_memory_equal((const char *)lmdb->guard.map_at + sizeof(size_t) + 8, &pages.newer.magic, 4);
+    store_close(store);
+}
+
 static void records_of_small_kinds_with_short_keys_have_mirrors(void **state)
 {
     (void)state;
@@ -566,6 +602,7 @@ int main(void)
         CASE(with_void_sums_only_the_old_seal_proves_that_a_mirror_is_up_to_date),
         CASE(nothing_is_mended_if_one_corrupt_record_has_no_fitting_mirror),
         CASE(up_to_256_records_are_mended_at_once_but_none_of_a_store_in_use),
+        CASE(an_index_beyond_4_gib_is_checked_watched_and_mended),
         CASE(records_of_small_kinds_with_short_keys_have_mirrors),
         CASE(each_count_of_the_state_must_match_the_registers_in_all_its_bits),
         CASE(the_index_needs_its_position_its_state_and_exactly_its_tables),
