@@ -52,8 +52,8 @@ unsigned pool_count(const char *prefix);
 
 /** Write the record of a bucket that belongs to "owner". */
 void pool_put_bucket(const char *name, uint64_t id);
-/** An empty document deletes the setting. */
-void pool_set(const char *bucket, enum setting setting, const char *document);
+/** Change a setting of this bucket. An empty document deletes it. */
+void pool_set(const char *name, enum setting setting, const char *document);
 /** `tags` is like the text of struct tags. */
 void item_set_tags(struct item *item, const char *tags);
 

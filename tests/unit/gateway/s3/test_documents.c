@@ -377,8 +377,8 @@ static enum s3_error read_rules(const char *rules)
 static enum s3_error read_rule(const char *elements)
 {
     char rules[4096];
-    snprintf(rules, sizeof rules, RULE("<ID>first</ID>" ON FILTER(PREFIX("first/")) DAYS("9") ABORT("9")) RULE("%s"),
-             elements);
+    snprintf(rules, sizeof rules,
+             RULE("<ID>first</ID>" ON FILTER(PREFIX("first/")) DAYS("9") ABORT("9")) RULE("%.2000s"), elements);
     return read_rules(rules);
 }
 
