@@ -73,7 +73,7 @@ static bool holds_claim(const struct operation *operation)
 /* Whether a rescue has to give the found value a new version. */
 static bool is_below_floor(const struct operation *operation)
 {
-    return operation->carried.view && tag_compare(found_version(operation), operation->decision.version_floor) < 0;
+    return tag_compare(found_version(operation), operation->decision.version_floor) < 0;
 }
 
 /* The members that can take their fragments of the found value from their own disks. A rescue may change its version.

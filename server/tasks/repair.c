@@ -200,10 +200,9 @@ static struct voters choose_handoff(const struct repair *repair, struct store_tx
 }
 
 /* If the note is lost, the next survey repeats it. */
-static void hand_back(struct repair *repair, const struct stored_register *held)
+static void hand_back(struct repair *repair, const struct stored_register *held, const struct stored_entry *stored)
 {
-    const struct stored_entry *stored = find_entry(held, repair->mend.entry.tag);
-    if (!code_hands_off(repair->post->code) || !stored || !repair->mend.is_complete ||
+    if (!code_hands_off(repair->post->code) || !repair->mend.is_complete ||
         (tag_compare(stored->entry.tag, held->confirmed) <= 0 &&
          voters_common(stored->handoffs, repair->listers).bits == 0))
         return;
@@ -326,7 +325,7 @@ static void choose_for_listed(struct repair *repair, struct store_txn *txn, cons
         return;
     }
     repair->hollow = voters_union(repair->hollow, voters_minus(handoff_hollow_of(held, stored), repair->listers));
-    hand_back(repair, held);
+    hand_back(repair, held, stored);
     turn_to_others(repair, held);
 }
 
