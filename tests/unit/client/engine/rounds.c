@@ -31,6 +31,7 @@ void rounds_open(enum pool_kind kind, const char *code, const char *hosts)
     rounds_close(NULL);
     world_open_pool((struct pool){.kind = kind, .delta = 8}, code, hosts);
     world.now_ns += 3600 * SECOND; /* Times need more than 32 bits. */
+    world.on_resume = world_order_replies;
     own_value = value_of(1, 100);
     old_value = value_of(2, 200);
     rival_value = value_of(3, 300);
@@ -61,7 +62,8 @@ static void begin_round(const struct request *request)
 static bool record(unsigned host_index, const struct request *request)
 {
     const bool is_get = request->kind == MESSAGE_GET_DATA || request->kind == MESSAGE_CLAIM;
-    if (request->op != running_id || request->phase == 0 || (!is_get && !entry_of(request)))
+    const bool is_round = is_get || entry_of(request) || request->kind == MESSAGE_SETTLE;
+    if (request->op != running_id || request->phase == 0 || !is_round)
         return true;
     if (rounds.count == 0 || request->phase != last_round()->first.phase)
         begin_round(request);
@@ -93,6 +95,8 @@ static const char *word_for(const struct round *round)
         return round->fetches ? "fetch" : "look";
     if (round->first.kind == MESSAGE_CLAIM)
         return round->fetches ? "claim+fetch" : "claim";
+    if (round->first.kind == MESSAGE_SETTLE)
+        return "settle";
     return round->sends_fragment ? "put" : "adopt";
 }
 

@@ -5,6 +5,7 @@
  *   look, fetch          a get-data, without fragments or with them
  *   claim, claim+fetch   the same for a claim
  *   put, adopt           a put-data; with adopt, no member is sent its fragment
+ *   settle               a reader asks a host to complete what it has found
  *   old ...              the round is not in the newest configuration
  *   pause                time has passed before the next round
  */

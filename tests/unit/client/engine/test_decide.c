@@ -576,6 +576,25 @@ static bool outruns_fetches(unsigned host_index, const struct request *request)
     return true;
 }
 
+static bool outruns_after_the_look(unsigned host_index, const struct request *request)
+{
+    return rounds.count != 2 || request->kind == MESSAGE_CLAIM || outruns_fetches(host_index, request);
+}
+
+static void an_overrun_claim_gives_way_to_a_look(void **state)
+{
+    (void)state;
+    rounds_open(POOL_DECIDED, "rs:3,2", "012");
+    world_hold(0, "012", "k", rival_tag(50), own_value);
+    world_hold(0, "01", "k", rival_tag(100), old_value);
+    world_promise(0, "012", "k", (struct tag){200, 0});
+    rounds.arrives = outruns_after_the_look;
+    assert_int_equal(rounds_run(get), AREG_OK);
+    assert_true(rounds.count == 3 && rounds.of[1].first.kind == MESSAGE_CLAIM);
+    assert_int_equal(last_round()->first.kind, MESSAGE_GET_DATA);
+    assert_true(world_has_read(rival_value));
+}
+
 static void an_overrun_read_asks_for_a_hold_by_itself(void **state)
 {
     (void)state;
@@ -612,16 +631,85 @@ static void only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once(
 static void a_write_over_too_few_fragments_needs_no_leap(void **state)
 {
     (void)state;
-    for (unsigned is_seen = 0; is_seen <= 1; is_seen++) {
-        rounds_open(POOL_DECIDED, "rs:3,3", "012");
+    enum { UNSEEN, SEEN, OPEN };
+    for (unsigned way = UNSEEN; way <= OPEN; way++) {
+        rounds_open(way == OPEN ? POOL_TRANSACTIONAL : POOL_DECIDED, "rs:3,3", "012");
         world_hold(0, "012", "k", rival_tag(100), old_value);
         world_corrupt(0, "0", "k");
         struct client_op op = put();
-        op.access.tag_floor = is_seen ? rival_tag(100) : TAG_ZERO;
-        EXPECT(op, AREG_OK, is_seen ? "claim, put" : "claim, claim, put");
+        op.access.tag_floor = way == SEEN ? rival_tag(100) : TAG_ZERO;
+        EXPECT(op, AREG_OK, way == UNSEEN ? "claim, claim, put" : "claim, put");
         assert_in_range(world.done.tag.z, 101, 200);
         expect_read(own_value, world.done.tag);
     }
+}
+
+static void lose_two_records(void)
+{
+    world_corrupt(0, "01", "k");
+}
+
+static void a_claim_that_finds_the_value_lost_declares_no_tag_dead(void **state)
+{
+    (void)state;
+    open_pool(POOL_DECIDED);
+    world_hold(0, "012", "k", rival_tag(100), old_value);
+    rounds.before[1] = lose_two_records;
+    EXPECT(put(), AREG_OK, "claim, claim, pause, claim, put");
+    assert_true(tag_is_zero(last_round()->first.put_data.dead_min) && world.done.tag.z > BLIND_LEAP_Z);
+}
+
+/* ---------------------------------------------------------------- readers */
+
+static bool settle_as_found(unsigned host_index, const struct request *request)
+{
+    if (request->kind == MESSAGE_SETTLE)
+        world_forge(WORLD_CLIENT, host_index, request)->settle.result = SETTLED_SAME;
+    return request->kind != MESSAGE_SETTLE;
+}
+
+static void open_as_reader(void)
+{
+    open_pool(POOL_TRANSACTIONAL);
+    for (unsigned i = 0; i < 3; i++) {
+        client_peer_down(world.client, world.now_ns, world_peer(i));
+        client_peer_proved(world.client, world_peer(i), &world.cluster.hosts[i].id, ROLE_READ);
+        client_peer_up(world.client, world.now_ns, world_peer(i));
+    }
+    rounds.arrives = settle_as_found;
+}
+
+static void a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinished_intent(void **state)
+{
+    (void)state;
+    for (uint64_t visible_z = 0; visible_z <= 50; visible_z += 50) {
+        const struct tag visible = visible_z ? rival_tag(visible_z) : TAG_ZERO;
+        open_as_reader();
+        hold_with("0", rival_tag(100), old_value,
+                  (struct attributes){.has_visible_tag = true, .visible_tag = visible, .ttl_ms = 9000});
+        EXPECT(get, AREG_OK, "fetch, settle");
+        assert_true(tag_equal(last_round()->first.settle.tag, rival_tag(visible_z ? visible_z : 100)));
+        assert_true(world_has_read(old_value) && world.done.ttl_left_ms > 0);
+    }
+    for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
+        open_as_reader();
+        hold_with(is_complete ? "012" : "0", rival_tag(100), old_value, intent);
+        rounds.before[1] = rival_writes;
+        EXPECT(((struct client_op){.kind = CLIENT_GET, .access.sees_intents = true}), AREG_OK,
+               is_complete ? "fetch" : "fetch, pause, fetch");
+    }
+    open_as_reader();
+    world_hold(0, "012", "k", rival_tag(100), old_value);
+    EXPECT(stat, AREG_OK, "look");
+    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "claim"); /* Real hosts deny that claim. */
+}
+
+static void only_a_transaction_completes_an_intent(void **state)
+{
+    (void)state;
+    open_pool(POOL_TRANSACTIONAL);
+    hold_with("0", rival_tag(100), old_value, intent);
+    EXPECT(((struct client_op){.kind = CLIENT_GET, .access.sees_intents = true}), AREG_OK, "fetch, put");
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, rounds_close)
@@ -658,9 +746,13 @@ int main(void)
         TEST(a_write_below_an_intent_has_succeeded_as_soon_as_the_intent_is_complete),
         TEST(a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put),
         TEST(a_round_asks_only_a_quorum_unless_it_has_a_hold_or_other_operations_run),
+        TEST(an_overrun_claim_gives_way_to_a_look),
         TEST(an_overrun_read_asks_for_a_hold_by_itself),
         TEST(only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once),
         TEST(a_write_over_too_few_fragments_needs_no_leap),
+        TEST(a_claim_that_finds_the_value_lost_declares_no_tag_dead),
+        TEST(a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinished_intent),
+        TEST(only_a_transaction_completes_an_intent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,6 +94,54 @@ static void the_promises_of_the_predecessor_mean_nothing_in_the_successor(void *
     assert_true(ballot_of(4).z < 1000);
 }
 
+static unsigned last_round_of_host_0;
+
+static bool host_0_falls_silent(unsigned host_index, const struct request *request)
+{
+    (void)request;
+    return host_index != 0 || rounds.count <= last_round_of_host_0;
+}
+
+static void an_abandoned_write_may_be_gone_when_it_is_to_be_fetched(void **state)
+{
+    (void)state;
+    rounds_open(POOL_DECIDED, "rs:3,1", "012");
+    world_hold(0, "0", "k", OLD, old_value);
+    install("rs:3,1", "012");
+    last_round_of_host_0 = 3;
+    rounds.arrives = host_0_falls_silent;
+    EXPECT(stat, AREG_ENOTFOUND, "old look, look, old look, old fetch");
+    open_change(POOL_DECIDED, true);
+    world_hold(1, "0", "k", rival_tag(500), rival_value);
+    last_round_of_host_0 = 2;
+    rounds.arrives = host_0_falls_silent;
+    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "old claim, look, fetch, old look");
+    assert_true(tag_equal(world.done.tag, OLD));
+}
+
+static void damage_the_predecessor(void)
+{
+    world_damage(0, "01", "k");
+    world.hosts[2].is_silent = true;
+}
+
+static void a_read_waits_for_a_dead_member_of_the_predecessor_only_if_it_needs_its_fragment(void **state)
+{
+    (void)state;
+    for (unsigned is_moved = 0; is_moved <= 1; is_moved++) {
+        rounds_open(POOL_DECIDED, "rs:3,1", "012");
+        world_hold(0, "012", "k", OLD, old_value);
+        install("rs:3,1", "345");
+        hold_moved(is_moved ? "3" : "", OLD);
+        client_peer_down(world.client, world.now_ns, world_peer(2));
+        rounds.before[1] = damage_the_predecessor;
+        rounds.takes_ns[1] = 2 * SECOND;
+        struct client_op op = get;
+        op.deadline_ns = world.now_ns + 5 * SECOND;
+        assert_int_equal(rounds_run(op), is_moved ? AREG_OK : AREG_EUNAVAIL);
+    }
+}
+
 static void an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its_version(void **state)
 {
     (void)state;
@@ -234,15 +282,43 @@ static void change_ends(void)
     world_finalize(1, "012");
 }
 
-static void a_base_that_has_matched_a_tombstone_still_matches_when_the_change_has_dropped_it(void **state)
+static void a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_tombstone(void **state)
+{
+    (void)state;
+    enum { COMPLETE_TOMBSTONE, TOMBSTONE, VALUE };
+    for (unsigned found = COMPLETE_TOMBSTONE; found <= VALUE; found++) {
+        rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
+        world_hold_tombstone(0, found == VALUE ? "" : "012", "k", OLD);
+        world_hold(0, found == VALUE ? "012" : "", "k", OLD, old_value);
+        world_confirm(0, found == TOMBSTONE ? "" : "012", "k", OLD);
+        change_begins();
+        rounds.before[4] = rival_claims; /* It overtakes the put. */
+        rounds.before[5] = change_ends;
+        assert_int_equal(rounds_run(put_on(OLD)), found == COMPLETE_TOMBSTONE ? AREG_OK : AREG_EMAYBE);
+    }
+}
+
+static void the_first_value_of_a_register_shows_what_a_compaction_may_have_dropped(void **state)
 {
     (void)state;
     rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
-    world_hold_tombstone(0, "012", "k", OLD);
-    world_confirm(0, "012", "k", OLD);
     change_begins();
-    rounds.before[3] = change_ends;
-    assert_int_equal(rounds_run(put_on(OLD)), AREG_OK);
+    change_ends();
+    assert_int_equal(rounds_run(put()), AREG_OK);
+    assert_true(tag_equal(lineage_horizon(lineage_slice(&last_round()->lineage)), config_floor(&world.configs[1])));
+}
+
+static void a_switch_keeps_the_plain_tag_as_the_root(void **state)
+{
+    (void)state;
+    for (unsigned is_move = 0; is_move <= 1; is_move++) {
+        rounds_open(POOL_PLAIN, "rs:3,1", "012");
+        world_hold(0, "012", "k", OLD, old_value);
+        world.configs[0].kind = POOL_DECIDED; /* The successor takes its kind from here. */
+        change_begins();
+        assert_int_equal(rounds_run(is_move ? move_by(NULL) : put_on(OLD)), AREG_OK);
+        assert_true(tag_equal(lineage_root(lineage_slice(&last_round()->lineage)), OLD));
+    }
 }
 
 static void a_write_replaces_a_value_that_is_lost_in_the_predecessor(void **state)
@@ -294,14 +370,38 @@ static void a_move_completes_an_unfinished_one_without_comparing(void **state)
     assert_int_equal(world_count(0, MESSAGE_GET_DATA, 0), 0);
 }
 
+static bool only_host_4_is_asked_to_adopt(unsigned host_index, const struct request *request)
+{
+    return host_index == 4 || request->kind != MESSAGE_ADOPT;
+}
+
 static void a_move_sends_its_fragment_to_a_member_that_has_missed_the_value(void **state)
 {
     (void)state;
-    rounds_open(POOL_DECIDED, "rs:5,3", "01234");
-    world_hold(0, "0123", "k", OLD, old_value);
-    world_install(world_describe(0, "rs:5,3", "01234"), "01234");
-    EXPECT(move_by(NULL), AREG_OK, "look, old look, claim, adopt, look, fetch, put");
-    assert_true(world_holds(1, "01234", "k", ballot_of(3), old_value));
+    for (unsigned is_first = 0; is_first <= 1; is_first++) {
+        rounds_open(POOL_DECIDED, "rs:5,3", "01234");
+        world_hold(0, "0123", "k", OLD, old_value);
+        world_install(world_describe(0, "rs:5,3", "01234"), "01234");
+        rounds.arrives = is_first ? only_host_4_is_asked_to_adopt : NULL;
+        EXPECT(move_by(NULL), AREG_OK,
+               is_first ? "look, old look, claim, adopt, look, old fetch, claim, put"
+                        : "look, old look, claim, adopt, look, fetch, put");
+        assert_true(world_holds(1, "01234", "k", ballot_of(rounds.count - 1), old_value));
+    }
+}
+
+static void a_move_prefers_a_new_member_as_the_holder_of_a_handoff(void **state)
+{
+    (void)state;
+    const char *const targets[] = {"51234", "05234", "01534", "01254"};
+    for (unsigned i = 0; i < 4; i++) {
+        rounds_open(POOL_DECIDED, "ec:3+2", "01234");
+        world_hold(0, "01234", "k", OLD, old_value);
+        world_install(world_describe(0, "ec:3+2", targets[i]), "01234");
+        world.hosts[4].is_silent = true;
+        assert_int_equal(rounds_run(move_by(NULL)), AREG_OK);
+        assert_int_equal(world_record(1, 5, "k")->handoff_count, 1);
+    }
 }
 
 /* ---------------------------------------------------------------- rescues */
@@ -374,6 +474,8 @@ int main(void)
         TEST(a_read_leaves_the_successor_to_a_rival_for_two_pauses),
         TEST(a_read_with_a_hold_asks_the_predecessor_again_after_its_second_look),
         TEST(the_promises_of_the_predecessor_mean_nothing_in_the_successor),
+        TEST(an_abandoned_write_may_be_gone_when_it_is_to_be_fetched),
+        TEST(a_read_waits_for_a_dead_member_of_the_predecessor_only_if_it_needs_its_fragment),
         TEST(an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its_version),
         TEST(a_read_compares_only_once),
         TEST(a_comparison_with_an_empty_predecessor_shows_nothing),
@@ -383,11 +485,14 @@ int main(void)
         TEST(a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the_floor),
         TEST(a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_successor_has_completed),
         TEST(any_complete_value_of_the_successor_rules_out_a_put_in_the_predecessor),
-        TEST(a_base_that_has_matched_a_tombstone_still_matches_when_the_change_has_dropped_it),
+        TEST(a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_tombstone),
+        TEST(the_first_value_of_a_register_shows_what_a_compaction_may_have_dropped),
+        TEST(a_switch_keeps_the_plain_tag_as_the_root),
         TEST(a_write_replaces_a_value_that_is_lost_in_the_predecessor),
         TEST(a_move_sends_fragments_only_if_a_member_lacks_them_or_has_an_entry_to_drop),
         TEST(a_move_completes_an_unfinished_one_without_comparing),
         TEST(a_move_sends_its_fragment_to_a_member_that_has_missed_the_value),
+        TEST(a_move_prefers_a_new_member_as_the_holder_of_a_handoff),
         TEST(a_forced_rescue_gives_a_value_a_new_version_with_its_old_attributes),
         TEST(a_forced_rescue_raises_the_version_of_a_value_in_the_successor_too),
         TEST(a_rescue_of_an_empty_register_writes_nothing),

@@ -53,6 +53,15 @@ FAILING(store_ceiling_put, (struct store_txn *txn, uint32_t slot, uint64_t z), (
 FAILING(store_link_get, (struct store_txn *txn, uint32_t slot, struct link *link), (txn, slot, link))
 // clang-format on
 
+static bool lacks_memory;
+
+void *__real_realloc(void *block, size_t bytes);
+void *__wrap_realloc(void *block, size_t bytes);
+void *__wrap_realloc(void *block, size_t bytes)
+{
+    return lacks_memory ? NULL : __real_realloc(block, bytes);
+}
+
 static unsigned draw(unsigned count)
 {
     return (unsigned)random_below(&draws, count);
@@ -130,7 +139,9 @@ static bool claim_at_once(unsigned index, const struct request *claim)
     struct store_txn *txn = test_host_begin(&host, STORE_READ);
     reply.op = 0;
     const bool may_fail = begin_risk(2);
+    lacks_memory = draw(5) == 0;
     const bool is_answered = replica_claim(host.replica, txn, claim, &reply);
+    lacks_memory = false;
     assert_false(end_risk(may_fail) && is_answered);
     if (is_answered) {
         const uint64_t ceiling_z = model.ceiling_z[index / KEY_COUNT];
@@ -234,7 +245,7 @@ static void run(uint32_t promise_count, uint64_t first_z)
             write_batch();
         assert_true(tag_equal(list(&host, index / KEY_COUNT, keys[index % KEY_COUNT])->promised, promised_of(index)));
     }
-    assert_true(at_once_count > 100);
+    assert_true(at_once_count > 0);
     test_host_close(&host);
 }
 

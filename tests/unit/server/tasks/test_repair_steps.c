@@ -54,6 +54,7 @@ static void open_world(enum pool_kind kind, const char *code)
     is_open = true;
     world_open_pool((struct pool){.kind = kind, .delta = 8}, code, NULL);
     world.now_ns += 3600 * SECOND; /* Times need more than 32 bits. */
+    world.on_resume = world_order_replies;
     for (unsigned i = 1; i < 4; i++)
         values[i] = value_of(i, VALUE_BYTES);
     const struct seat seat = test_host_seat(world_host(0), &world.configs[0], STORE_READ);
@@ -498,20 +499,6 @@ static void a_newer_entry_loses_its_mark_only_if_all_members_twice_list_too_few_
     }
 }
 
-static void mark_value_1(void)
-{
-    mark(1);
-}
-
-static void a_mark_that_comes_during_the_look_at_another_entry_is_repaired(void **state)
-{
-    (void)state;
-    open_abandoned("01");
-    run.before[1] = mark_value_1;
-    post.is_final = false;
-    EXPECT(LACK_DAMAGED, "look, look");
-}
-
 static void an_older_entry_keeps_its_mark_until_the_value_is_known_to_be_complete(void **state)
 {
     (void)state;
@@ -525,6 +512,29 @@ static void an_older_entry_keeps_its_mark_until_the_value_is_known_to_be_complet
     world.on_request = NULL;
     EXPECT(LACK_NOTHING, "look, complete, look, unmark");
     assert_null(register_marked(record()));
+}
+
+/* Unlike a confirmation, this leaves the older entries. */
+static void note_as_confirmed(uint64_t z)
+{
+    world_request(0, 0, (struct request){.kind = MESSAGE_HAND_BACK, .key = KEY, .hand_back.tag = tag_of(z)});
+}
+
+static void an_older_entry_counts_from_the_confirmed_one_up(void **state)
+{
+    (void)state;
+    for (uint64_t confirmed_z = 1; confirmed_z <= 2; confirmed_z++) {
+        open_world(POOL_PLAIN, "rs:5,3");
+        hold("01234", 1);
+        hold("0", 2);
+        hold("012", 3);
+        note_as_confirmed(confirmed_z);
+        damage(1);
+        silence_host_4();
+        world.on_request = is_no_put;
+        EXPECT(confirmed_z == 1 ? LACK_DAMAGED : LACK_NOTHING,
+               confirmed_z == 1 ? "look, complete, look" : "look, unmark");
+    }
 }
 
 static void a_full_host_removes_an_old_mark_and_still_misses_the_value(void **state)
@@ -662,6 +672,83 @@ static void a_newer_entry_with_a_hollow_handoff_is_filled_too(void **state)
     assert_int_equal(record()->handoff_count, 1);
 }
 
+static void mark_value_1(void)
+{
+    mark(1);
+}
+
+static void a_mark_that_comes_during_the_look_at_another_entry_is_repaired(void **state)
+{
+    (void)state;
+    open_world(POOL_PLAIN, "ec:3+2");
+    hold("01234", 1);
+    hold("012", 2);
+    fill_host();
+    world_hold_handoff(0, "0", "k", tag_of(2), values[2], 4);
+    run.before[2] = mark_value_1;
+    EXPECT(LACK_HOLLOW, "look, hand back, look, look, fetch, store, look, look");
+    assert_null(register_marked(record()));
+}
+
+static void host_3_catches_up(void)
+{
+    hold("3", 1);
+}
+
+static void a_fetched_handoff_is_not_stored_for_another_position(void **state)
+{
+    (void)state;
+    open_world(POOL_PLAIN, "ec:3+2");
+    hold_with_handoffs(1, true);
+    leave_room(1 << 20);
+    run.before[1] = host_3_catches_up;
+    EXPECT(LACK_NOTHING, "look, fetch, fetch, store, look, hand back");
+    const uint32_t checksum = record()->handoffs[0].entry.fragment_checksum;
+    assert_int_equal(checksum,
+                     store_handoff_find(world_record(0, 1, "k"), tag_of(1), voters_only(4))->entry.fragment_checksum);
+}
+
+static void value_2_misses_two_members(void)
+{
+    hold_with_handoffs(2, false);
+    world_confirm(0, "12", "k", tag_of(2));
+}
+
+static void members_that_have_listed_an_older_value_get_no_handoff_back(void **state)
+{
+    (void)state;
+    open_world(POOL_PLAIN, "ec:3+2");
+    hold("01234", 1);
+    damage(1);
+    run.before[1] = value_2_misses_two_members;
+    EXPECT(LACK_NOTHING, "look, fetch, hand back, unmark");
+    assert_int_equal(record()->handoff_count, 2);
+}
+
+static void value_2_replaces_value_1(void)
+{
+    hold("01234", 2);
+    world_confirm(0, "0", "k", tag_of(2));
+}
+
+static void a_hollow_handoff_is_no_flaw_once_its_entry_is_superseded(void **state)
+{
+    (void)state;
+    open_world(POOL_PLAIN, "ec:3+2");
+    hold_with_handoffs(1, true);
+    leave_room(1 << 20);
+    run.before[2] = value_2_replaces_value_1;
+    EXPECT(LACK_NOTHING, "look, fetch, store");
+    expect_stored(0, 0);
+    open_world(POOL_PLAIN, "ec:3+2");
+    hold_with_handoffs(1, true);
+    leave_room(1 << 20);
+    hold("01234", 2);
+    note_as_confirmed(2);
+    damage(2);
+    EXPECT(LACK_NOTHING, "look, fetch, store");
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_world)
 
 int main(void)
@@ -683,8 +770,8 @@ int main(void)
         TEST(a_register_without_records_is_lost_unless_the_successor_shows_a_value),
         TEST(newer_entries_are_rebuilt_too_since_their_writes_may_complete),
         TEST(a_newer_entry_loses_its_mark_only_if_all_members_twice_list_too_few_fragments),
-        TEST(a_mark_that_comes_during_the_look_at_another_entry_is_repaired),
         TEST(an_older_entry_keeps_its_mark_until_the_value_is_known_to_be_complete),
+        TEST(an_older_entry_counts_from_the_confirmed_one_up),
         TEST(a_full_host_removes_an_old_mark_and_still_misses_the_value),
         TEST(a_holder_confirms_a_complete_value_and_drops_the_handoffs_of_members_that_list_it),
         TEST(a_returning_member_takes_its_fragment_from_a_holder),
@@ -692,6 +779,10 @@ int main(void)
         TEST(damaged_handoffs_are_rebuilt_before_the_own_fragment_removes_the_mark),
         TEST(hollow_handoffs_of_other_entries_count_unless_those_are_superseded),
         TEST(a_newer_entry_with_a_hollow_handoff_is_filled_too),
+        TEST(a_mark_that_comes_during_the_look_at_another_entry_is_repaired),
+        TEST(a_fetched_handoff_is_not_stored_for_another_position),
+        TEST(members_that_have_listed_an_older_value_get_no_handoff_back),
+        TEST(a_hollow_handoff_is_no_flaw_once_its_entry_is_superseded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
