@@ -93,8 +93,8 @@ static struct request draw_request(unsigned index)
 {
     static struct lineage lineage;
     const uint32_t shard = index / KEY_COUNT;
-    const uint64_t near_z = u64_max(promised_of(index).z, draw(30) == 0 ? model.ceiling_z[shard] : 2);
-    const struct tag tag = {near_z + draw(5) - 2 + (near_z == 2), 1 + draw(2)};
+    const uint64_t near_z = u64_max(promised_of(index).z, draw(30) == 0 ? model.ceiling_z[shard] : 0);
+    const struct tag tag = {u64_max(near_z, 3) - 2 + draw(5), 1 + draw(2)};
     struct request request = put_to(shard, keys[index % KEY_COUNT], tag, 0);
     lineage_init_child(&lineage, (struct slice){0}, tag);
     request.put_data.entry.lineage = lineage_slice(&lineage);
