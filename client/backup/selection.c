@@ -196,8 +196,9 @@ static bool rebind_manifest(struct selection *selection, struct rebinding keys, 
     __attribute__((cleanup(slice_unref))) struct slice body = {0};
     __attribute__((cleanup(slice_unref))) struct slice label = {0};
     struct manifest *manifest = &name.manifest;
-    if (name_decode(record->value, &name) != AREG_OK || !is_sealed(manifest->body))
-        return true;
+    const enum areg_error error = name_decode(record->value, &name);
+    if (error || !is_sealed(manifest->body))
+        return error != AREG_ENOMEM || backup_fail_memory(backup);
     if (!reveal(backup, keys.pool, keys.from, manifest->body, &selection->body) ||
         !seal_anew(backup, keys, manifest->body, &body) ||
         (manifest->label.bytes > 0 && !seal_anew(backup, keys, manifest->label, &label)))
