@@ -46,7 +46,7 @@ static void an_export_that_sees_no_hint_of_a_lock_is_found_out(void **state)
 
 /* ---------------------------------------------------------------- schedules */
 
-enum { A, B, C };
+enum { A, B, C, D, E, F, HOST_COUNT };
 enum { WRITER, OTHER_WRITER, ADMIN, EXPORTER };
 enum { X, Y, KEY_COUNT };
 
@@ -57,6 +57,7 @@ static struct story {
     void (*on_held)(void);
     uint32_t held[EXPORTER + 1][MESSAGE_WATCH + 1]; /* the hosts to which such requests are held */
     uint32_t op_index;
+    uint64_t release_ns;
     bool (*append)(struct spool *spool, struct slice bytes);
 } story;
 
@@ -107,6 +108,7 @@ static unsigned export_with(void (*on_read)(size_t value), enum plant plant)
     calm_init(&story.calm, &(struct calm_options){.code = "repl:3",
                                                   .pool = SIM_POOL_DECIDED,
                                                   .is_transactional = true,
+                                                  .host_count = HOST_COUNT,
                                                   .client_count = 2,
                                                   .reconfigurer_count = 2,
                                                   .key_count = KEY_COUNT});
@@ -209,6 +211,37 @@ static void a_key_is_read_again_until_a_read_reaches_its_hint(void **state)
     assert_int_equal(export_with(complete_without_a_hint, PLANT_EXPORT_FORGETS_HINT), 1022);
 }
 
+static void release_after_a_second(void)
+{
+    if (story.calm.sim->now_ns < story.release_ns)
+        return;
+    story.on_held = NULL;
+    story.held[EXPORTER][MESSAGE_WATCH] = story.held[ADMIN][MESSAGE_TRANSFER] = 0;
+    calm_release(&story.calm);
+}
+
+/* The old members have a hint only of Y. The change stays pending, and its members are slow to report. */
+static void write_during_a_change(size_t value)
+{
+    if (value != 20)
+        return;
+    put(WRITER, Y, 21);
+    story.held[ADMIN][MESSAGE_TRANSFER] = (1 << HOST_COUNT) - 1;
+    story.held[EXPORTER][MESSAGE_WATCH] = 1 << D | 1 << E | 1 << F;
+    calm_begin_change(&story.calm, ADMIN, code_plain(3, 1), (uint32_t[]){D, E, F});
+    calm_idle(&story.calm, 200 * MS);
+    put(WRITER, X, 11);
+    put(WRITER, Y, 22);
+    story.release_ns = story.calm.sim->now_ns + SECOND;
+    story.on_held = release_after_a_second;
+}
+
+static void during_a_change_the_hints_of_the_new_members_are_awaited(void **state)
+{
+    (void)state;
+    assert_int_equal(export_with(write_during_a_change, PLANT_NONE), 1122);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +250,7 @@ int main(void)
         cmocka_unit_test(a_key_is_absent_if_a_compaction_has_dropped_its_tombstone_since_it_was_read),
         cmocka_unit_test(what_was_read_in_a_pause_is_checked_too),
         cmocka_unit_test(a_key_is_read_again_until_a_read_reaches_its_hint),
+        cmocka_unit_test(during_a_change_the_hints_of_the_new_members_are_awaited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

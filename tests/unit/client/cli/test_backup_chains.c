@@ -97,12 +97,34 @@ static void partial_exports_never_make_a_chain_too_long_for_an_import(void **sta
     assert_int_equal(chains_plan(&chains, 7).step, CHAIN_BEGIN);
 }
 
+static void a_chain_with_a_file_that_lacks_sizes_is_renewed(void **state)
+{
+    (void)state;
+    for (size_t lacking = 0; lacking < 4; lacking++) {
+        struct chain_file files[4];
+        for (size_t i = 0; i < 4; i++)
+            files[i] = (struct chain_file){i < 2, CHAIN_FILE_COMPLETE, i + 1, i < 2 ? 0 : i, i == lacking};
+        const struct chain_plan plan = chains_plan(&(struct chains){.files = files, .count = 4}, 7);
+        assert_int_equal(plan.step, lacking == 0 ? CHAIN_CONTINUE : CHAIN_RENEW);
+    }
+}
+
+static void no_file_is_checked_while_there_are_too_few_chains_to_delete_one(void **state)
+{
+    (void)state;
+    struct chain_file files[] = {{.is_full = false}, {.is_full = true}, {.is_full = false}};
+    assert_int_equal(chains_count_obsolete(&(struct chains){.files = files, .count = 3}, 2), 0);
+    assert_int_equal(chains_count_obsolete(&(struct chains){.files = files, .count = 3}, UINT64_C(1) << 32), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_complete_export_deletes_and_only_complete_chains_count_as_kept),
         cmocka_unit_test(a_chain_goes_on_exactly_if_it_can_be_restored),
         cmocka_unit_test(partial_exports_never_make_a_chain_too_long_for_an_import),
+        cmocka_unit_test(a_chain_with_a_file_that_lacks_sizes_is_renewed),
+        cmocka_unit_test(no_file_is_checked_while_there_are_too_few_chains_to_delete_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
