@@ -143,6 +143,8 @@ static void only_whole_units_become_holes_and_the_rest_does_not_hold_later_ones_
     struct blocks *const blocks = &fixture->blocks;
     blocks_init(blocks, 16);
     assert_int_equal(blocks_claim(blocks, (struct extent){.block = 3, .count = 90}), AREG_OK);
+    blocks_fill_units(blocks, (struct extent){.block = 96, .count = 1});
+    blocks_fill_units(blocks, (struct extent){.block = BLOCK_GROUP_COUNT - 1, .count = 1});
     assert_int_equal(blocks->spare, 3 + 3);
     blocks_free(blocks, (struct extent){.block = 15, .count = 50}, BLOCK_FREED);
     assert_int_equal(reclaim(fixture, 0, NO_LIMITS), 0);
@@ -316,7 +318,8 @@ static void a_step_without_memory_changes_nothing_and_known_groups_need_none(voi
     const uint32_t group = BLOCK_GROUP_COUNT;
     assert_int_equal(blocks_allocate(blocks, group, BLOCKS_ANY, request.extents, &request.extent_count), AREG_ENOMEM);
     assert_int_equal(blocks_claim(blocks, (struct extent){.block = group, .count = 1}), AREG_ENOMEM);
-    assert_int_equal(blocks_claim(blocks, (struct extent){.block = (uint64_t)group << 32, .count = 1}), AREG_ECORRUPT);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = ((uint64_t)group << 32) + 20, .count = 1}),
+                     AREG_ECORRUPT);
     assert_int_equal(blocks_add_spare(blocks, 10, group + 1), AREG_ENOMEM);
     assert_true(blocks->used == 10 && blocks->spare == 0 && blocks->end == 10);
     assert_int_equal(blocks_claim(blocks, (struct extent){.block = group - 1, .count = 2}), AREG_ECORRUPT);

@@ -145,6 +145,7 @@ static void model_add(struct model *model, unsigned commit, unsigned index, int1
         if (!room)
             expect_model(model, commit);
     }
+    assert_int_equal((uintptr_t)room % sizeof(uint32_t), 0);
     memset(room, (uint8_t)version, change.value.bytes);
     model->seen[commit][index] = version;
     model->is_unsettled[index] = true;
@@ -216,7 +217,7 @@ static void its_size_includes_the_rests_of_chunks_that_it_cannot_use(void **stat
     assert_int_equal(memtable_bytes(memtable), 0);
     change.value.bytes = CHUNK_BYTES / 2 + 1;
     for (uint64_t commit = 1; commit <= COUNT; commit++)
-        assert_int_equal((uintptr_t)memtable_add(memtable, &change, commit) % 4, 0);
+        assert_non_null(memtable_add(memtable, &change, commit));
     assert_in_range(memtable_bytes(memtable), (COUNT - 1) * CHUNK_BYTES, COUNT * CHUNK_BYTES);
     change.value.bytes = MIB;
     memset(memtable_add(memtable, &change, COUNT + 1), 1, MIB);

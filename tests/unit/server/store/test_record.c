@@ -252,12 +252,16 @@ static void a_register_at_rest_has_a_small_record(void **state)
         .tag = at_rest.confirmed, .value_digest = checksum_value((struct slice){0}), .flags = ENTRY_TOMBSTONE};
     only->fragment_bytes = 0;
     expect_size(&at_rest, 24);
+    only->due_ms = 100; /* Without a lock it has one time, which release 0.2.0 can read. */
+    expect_size(&at_rest, 25);
 }
 
 static void random_bytes_are_refused(void **state)
 {
     (void)state;
     struct random_source random = test_random();
+    for (size_t bytes = 0; bytes < RECORD_SEAL_BYTES; bytes++)
+        assert_int_equal(record_unseal(slice_borrow("\0\0\0", bytes), &(struct slice){0}), AREG_ECORRUPT);
     for (int i = 0; i < 20000; i++) {
         uint8_t bytes[200];
         struct stored_register to;
@@ -372,6 +376,8 @@ static void fields_beyond_their_limits_are_refused(void **state)
               "1234\0"),
          HEAD("\x80\x08\1" W "\1\2"
               "1234\0")},
+        /* far too many entries */
+        {HEAD("\x82\0"), HEAD("\x82\xff\xff\x7f")},
         /* a missing tag, and a missing inline fragment */
         {HEAD("\x86\0\1" W), HEAD("\x86\0")},
         {HEAD("\x80\x10\1" W W "1234\0\0"), HEAD("\x80\x10\1" W W "1234\0\1")},
@@ -487,7 +493,7 @@ static void extents_that_are_none_too_many_or_cut_off_are_refused_although_their
     uint8_t record[EXTENTS_RECORD_BYTES_MAX + 12] = {0};
     struct extent extents[EXTENT_COUNT_MAX + 1];
     for (size_t bytes = 0; bytes <= sizeof record - RECORD_SEAL_BYTES; bytes++) {
-        uint32_t count;
+        uint32_t count = 1;
         const bool is_possible = bytes > 0 && bytes % 12 == 0 && bytes / 12 <= EXTENT_COUNT_MAX;
         record_seal(record, bytes);
         assert_int_equal(extents_decode(slice_borrow(record, RECORD_SEAL_BYTES + bytes), extents, &count),

@@ -610,6 +610,7 @@ static void slots_ceilings_and_ballots_keep_all_their_bits(void **state)
     assert_int_equal(store_acceptor_put(txn, slot, &put), AREG_OK);
     assert_int_equal(store_transfer_put(txn, slot, &transfer), AREG_OK);
     bench_commit(txn);
+    assert_int_equal(store_index_verify(((struct bench *)*state)->store), AREG_OK);
     bench_reopen(*state);
 
     txn = bench_begin(*state, STORE_WRITE);

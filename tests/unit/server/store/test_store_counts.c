@@ -59,7 +59,7 @@ static void share(struct store_txn *txn, uint32_t from_slot, uint32_t to_slot, c
 
 /* ---------------------------------------------------------------- random histories */
 
-enum { SLOT_COUNT = 3, KEY_COUNT = 2, REGISTER_COUNT = SLOT_COUNT * KEY_COUNT, STEP_COUNT = 600 };
+enum { SLOT_COUNT = 3, KEY_COUNT = 3, REGISTER_COUNT = SLOT_COUNT * KEY_COUNT, STEP_COUNT = 600 };
 
 static const unsigned POSITIONS[] = {0, 5, MEMBER_COUNT_MAX - 1};
 
@@ -208,10 +208,11 @@ static void expect_history(struct store_txn *txn, const struct history *history)
 static void counts_and_fragments_stay_right_through_handoffs_shares_and_corrupt_records(void **state)
 {
     static const uint32_t slots[SLOT_COUNT] = {1, 0x101, 0x81020301};
+    static const char *const keys[KEY_COUNT] = {"az", "b", "ba"};
     static struct history history;
     history.random = test_random();
     for (unsigned i = 0; i < REGISTER_COUNT; i++)
-        history.registers[i] = (struct written){.slot = slots[i / KEY_COUNT], .key = i % KEY_COUNT ? "a" : "b"};
+        history.registers[i] = (struct written){.slot = slots[i / KEY_COUNT], .key = keys[i % KEY_COUNT]};
     struct store_txn *txn = bench_begin(*state, STORE_WRITE);
     allow_handoffs(txn);
     store_time_set(txn, 4 * GIB - STEP_COUNT / 4);
@@ -377,6 +378,7 @@ static void a_recount_from_any_key_corrects_all_counts_and_deletes_unnamed_fragm
         raw_put_sealed(txn, raw_share_key(LONE_PLACE), slice_borrow("\1\0\0\0", 4));
         raw_put(txn, raw_fragment_key(UNNAMED_PLACE), text_slice("unnamed"));
         raw_put_sealed(txn, raw_share_key(UNNAMED_PLACE), slice_borrow("\1\0\0\0", 4));
+        raw_put_sealed(txn, raw_share_key(UNNAMED_PLACE + 1), slice_borrow("\1\0\0\0", 4));
         recount_from(txn, i / 7, keys[i % 7]);
         expect_bytes(txn, UINT64_C(3) * BYTES, BYTES, UINT64_C(2) * BYTES);
         assert_true(tombstones_of(txn, 1) == 2 && tombstones_of(txn, 2) == 1 && tombstones_of(txn, 3) == 0);

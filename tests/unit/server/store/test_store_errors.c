@@ -132,7 +132,8 @@ static int set_up(void **state)
 
 static enum areg_error put_meta(struct store_txn *txn)
 {
-    return store_meta_put(txn, "name", text_slice("another value"));
+    static const uint8_t several_blocks[20000];
+    return store_meta_put(txn, "name", slice_borrow(several_blocks, sizeof several_blocks));
 }
 
 static enum areg_error delete_meta(struct store_txn *txn)
@@ -292,8 +293,12 @@ static uint64_t tables_digest(struct store *store)
     return digest;
 }
 
+/** An empty commit first writes all that waits. */
 static void expect_durable(struct store *store, uint64_t digest)
 {
+    struct store_txn *txn;
+    assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+    bench_commit(txn);
     assert_int_equal(tables_digest(store), digest);
     store_memory_crash(store);
     assert_int_equal(tables_digest(store), digest);
@@ -430,6 +435,52 @@ static void rot_without_memory_is_reported_and_spares_the_other_records(void **s
     }
 }
 
+static void commit_lazily(struct store *store, uint32_t slot)
+{
+    struct store_txn *txn;
+    memory_rest();
+    assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+    sample_put_one(txn, slot, "lazy", FRAGMENT_INLINE_BYTES_MAX);
+    memory_resume();
+    const enum areg_error error = store_commit_lazily(txn);
+    assert_true(error == AREG_OK || error == AREG_ENOMEM);
+}
+
+static void a_checkpoint_without_memory_loses_no_commit_that_waits(void **state)
+{
+    struct bench *const bench = *state;
+    for (unsigned nth = 1, has_failed = true; has_failed; nth++) {
+        struct store *const store = copy_of(bench->store);
+        memory_fail(nth, false);
+        for (uint32_t slot = 1; slot <= 26; slot++)
+            commit_lazily(store, slot);
+        has_failed = memory_calm();
+        memory_fail(1, false);
+        const enum areg_error error = store_checkpoint(store);
+        assert_int_equal(error, memory_calm() ? AREG_ENOMEM : AREG_OK);
+        expect_durable(store, tables_digest(store));
+        store_close(store);
+    }
+}
+
+static void a_power_cut_without_memory_leaves_nothing_of_its_commit(void **state)
+{
+    struct bench *const bench = *state;
+    const uint64_t before = tables_digest(bench->store);
+    for (unsigned nth = 1, has_failed = true; has_failed; nth++) {
+        struct store_txn *txn;
+        struct store *const store = copy_of(bench->store);
+        assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+        assert_int_equal(put_meta(txn), AREG_OK);
+        memory_fail(nth, false);
+        store_memory_tear(txn);
+        has_failed = memory_calm();
+        store_memory_crash(store);
+        assert_int_equal(tables_digest(store), before);
+        store_close(store);
+    }
+}
+
 #define CASE(claim) cmocka_unit_test_setup_teardown(claim, set_up, bench_tear_down)
 
 int main(void)
@@ -442,6 +493,8 @@ int main(void)
         CASE(a_format_is_raised_whole_or_not_at_all),
         CASE(a_store_is_opened_or_copied_whole_or_not_at_all),
         CASE(rot_without_memory_is_reported_and_spares_the_other_records),
+        CASE(a_checkpoint_without_memory_loses_no_commit_that_waits),
+        CASE(a_power_cut_without_memory_leaves_nothing_of_its_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -166,6 +166,17 @@ static void a_ttl_runs_on_through_locks_and_rollbacks(void **state)
     store_abort(txn);
 }
 
+static void a_host_that_has_missed_the_locked_value_takes_the_time_that_the_rollback_names(void **state)
+{
+    const struct lineage value = value_with(TTL_MS);
+    const struct lineage lock = lock_on(&value, 2);
+    const struct lineage rollback = rollback_of(&lock, 3);
+    struct store_txn *const txn = begin_at_start(*state);
+    assert_int_equal(add_at(txn, 0, &lock, 0).locked_due_ms, 0);
+    assert_int_equal(add_at(txn, 10, &rollback, 700).due_ms, due_ms(10, 700));
+    store_abort(txn);
+}
+
 static void any_other_write_begins_a_new_ttl(void **state)
 {
     const struct lineage value = value_with(TTL_MS);
@@ -286,6 +297,7 @@ int main(void)
         MEMORY_CASE(a_deleted_timer_does_not_come_back_with_a_change_of_its_register),
         MEMORY_CASE(a_timer_that_a_corrupt_record_has_left_behind_counts_once),
         MEMORY_CASE(a_timer_must_name_a_key_of_a_possible_length),
+        MEMORY_CASE(a_host_that_has_missed_the_locked_value_takes_the_time_that_the_rollback_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
