@@ -371,7 +371,7 @@ enum areg_error register_decode(struct slice record, struct slice *key_kept, str
     const uint32_t checksum = (uint32_t)number_get(&reader, RECORD_SEAL_BYTES);
     const uint8_t *const body = reader.at;
     to->handoff_count = 0;
-    const bool is_head = head_get(&reader, key_kept, to);
+    const bool is_head = !reader.failed && head_get(&reader, key_kept, to);
     if (!is_head || checksum_fragment(slice_borrow(body, (size_t)(reader.at - body))) != checksum) {
         to->entry_count = to->handoff_count = 0;
         return AREG_ECORRUPT;
