@@ -26,8 +26,7 @@ static bool is_replaced(const struct cluster_view *view, const struct allow_reco
     struct public_key key;
     const struct host_asked *host =
         host_id_parse(former->name, &id) ? hosts_find(view->hosts, view->host_count, &id) : NULL;
-    return former->grant.role == ROLE_HOST && !former->is_removed && host && host_key(host, &key) &&
-           !public_key_equal(&key, &former->key);
+    return former->grant.role == ROLE_HOST && host && host_key(host, &key) && !public_key_equal(&key, &former->key);
 }
 
 static enum key_step step_of_key(const struct admin *admin, const struct cluster_view *view,

@@ -233,8 +233,14 @@ static enum areg_error read_register(const struct stored *stored, struct client_
     done->ttl_left_ms = stored->ttl_ms;
     done->summary_bytes = stored->summary_bytes;
     memcpy(done->summary, stored->summary, stored->summary_bytes);
-    if (done->kind == CLIENT_GET)
-        done->pieces[done->piece_count++] = slice_ref(stored->value);
+    /* In two pieces, as from an erasure code. */
+    const struct slice value = stored->value;
+    const size_t first_bytes = value.bytes / 2;
+    if (done->kind == CLIENT_GET && first_bytes > 0)
+        done->pieces[done->piece_count++] = slice_ref((struct slice){value.at, first_bytes, value.owner});
+    if (done->kind == CLIENT_GET && value.bytes > 0)
+        done->pieces[done->piece_count++] =
+            slice_ref((struct slice){value.at + first_bytes, value.bytes - first_bytes, value.owner});
     return AREG_OK;
 }
 
@@ -392,7 +398,7 @@ static void advance_calls(void)
 /* Each wait ends one operation. */
 static void wait_for_one(struct port *port, uint64_t until_ns)
 {
-    CHECK(target.tick_count < 100 * OP_COUNT_MAX);
+    CHECK(target.tick_count < UINT64_C(100) * OP_COUNT_MAX);
     own.now_ns = own.running_count > 0 ? own.now_ns + target.op_ns : until_ns;
     if (own.running_count > 0) {
         const unsigned position = target.answers_newest_first ? own.running_count - 1 : 0;
@@ -536,13 +542,20 @@ static void reveal(struct backup *backup, const char *pool, struct slice key, st
 {
     (void)backup, (void)pool, (void)key;
     struct envelope envelope;
-    CHECK(done->piece_count == 1 && envelope_parse(done->pieces, 1, &envelope));
+    struct slice whole;
+    CHECK(envelope_parse(done->pieces, done->piece_count, &envelope));
     if (envelope.header.key_id[0]) {
         done->error = AREG_EACCES;
         return;
     }
-    done->pieces[0].at += ENVELOPE_HEADER_BYTES;
-    done->pieces[0].bytes = done->value_bytes -= ENVELOPE_HEADER_BYTES;
+    const bool has_counted = count_allocations(false);
+    CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &whole) == AREG_OK);
+    count_allocations(has_counted);
+    while (done->piece_count > 0)
+        slice_unref(&done->pieces[--done->piece_count]);
+    done->value_bytes -= ENVELOPE_HEADER_BYTES;
+    done->pieces[done->piece_count++] =
+        (struct slice){whole.at + ENVELOPE_HEADER_BYTES, done->value_bytes, whole.owner};
 }
 
 static bool seal(struct backup *backup, const char *pool, struct slice key, struct slice *value)

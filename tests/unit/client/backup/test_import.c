@@ -42,7 +42,7 @@ static enum areg_error import_part(uint64_t flags, struct selection_request sele
 }
 
 /* Of the journals' entries with this mode. */
-static unsigned entry_count(char mode)
+static unsigned entry_count(uint8_t mode)
 {
     unsigned count = 0;
     for (size_t i = 0; i < target.count; i++) {
@@ -136,6 +136,7 @@ static void a_write_is_repeated_once_and_never_counted_in_doubt(void **state)
         {"", "k=1", NULL, "", AREG_EACCES, "an import needs a key that may write",
          .faults = {{ON_WRITE, "*", AREG_EACCES, .is_for_role = true}}},
         {"", "k=1", NULL, "", AREG_EACCES, "cannot write to the cluster", .faults = {{ON_WRITE, "@*", AREG_EACCES}}},
+        {"", "k=1 kk=2", "k=2", "values=1 skipped=1", AREG_EINVAL, "would be empty", .prefix = "k", .to = ""},
         /* With --keep-existing. */
         {"", "k=1", "k=other", "kept=1", .flags = KEEP, .faults = {{ON_WRITE, "k", .meanwhile = "k=other"}}},
         {"", "k=1", "k=-", "kept=1", .flags = KEEP, .faults = {{ON_WRITE, "k", .meanwhile = "k=-"}}},
@@ -281,6 +282,14 @@ static void writes_run_together_as_far_as_the_link_allows(void **state)
     assert_int_equal(import_file(0), AREG_OK);
     assert_in_range(target.running_count_max, 20, 50); /* These take a good part of the timeout. */
     assert_in_range(entry_count('r'), 8, 24);
+
+    /* The first round has room for only one of these. */
+    file_begin(FULL_ID, full, "");
+    add_keys(0, 30, put_of(20 << 10));
+    file_end();
+    target_open(POOL_PLAIN);
+    assert_int_equal(import_file(0), AREG_OK);
+    assert_true(target.running_count_max > 4);
 }
 
 static void values_in_flight_stay_within_the_window(void **state)

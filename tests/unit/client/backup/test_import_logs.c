@@ -28,6 +28,7 @@ static const struct import_case continued[] = {
     {"L=?", "L=a0(x)", "L=a0(x)", .counts = "values=1"},
     {"L=text", "L#a0=a0(x)! L=a1(y)", "L=a1(y) L#a0=a0(x)!", .counts = "values=2"},
     {"L=- L#b0=-", "L#a0=a0(x)! L=a1(y)", "L=a1(y) L#a0=a0(x)! L#b0=-", .counts = "values=2"},
+    {"L=text L#Z=-", "L#X=x L=a0(X)", "L=a0(X) L#X=x L#Z=-", .counts = "values=2"},
     {"L=a0(x) L#Z=garbage", "L=a0(xy)", "L=a0(xy) L#Z=garbage", .counts = "values=1"},
     {"", "K=1 L#X=x L=a0(X) LL#Y=y LL=b0(Y) M=2", "K=1 L=a0(X) L#X=x LL=b0(Y) LL#Y=y M=2", .counts = "values=6"},
     {"", "L=a0(x)", "L=a0(x)", .counts = "values=1", .is_plain = true},
@@ -60,6 +61,9 @@ static const struct import_case trimmed[] = {
     {"L=a2(z) L#a0=a0(x)! L#a1=a1(y)!", "L#a1=a1(y)! L=a2(z)<1.1", "L=a2(z)<1.1 L#a0=- L#a1=a1(y)!",
      .counts = "values=1 kept=1"},
     {"", "L#a0=- L=a1(y)<1.1", "L=a1(y)<1.1 L#a0=-", .counts = "values=1"},
+    /* A trim has come during the export. */
+    {"L=- L#a0=-", "L#a0=a0(x)! L#a0=- L=a1(y)<1.1", "L=a1(y)<1.1 L#a0=-", .counts = "values=2"},
+    {"", "L#a0=a0(x)! L#a0=- L=a1(y)<1.1", "L=a1(y)<1.1 L#a0=-", .counts = "values=2"},
     /* The cluster's later trim stays. */
     {"L=a0(xy)<0.1", "L=a0(xyz)", "L=a0(xyz)<0.1", .counts = "values=1"},
     {"L=a0(xy)<0.1", "L=a0(xyz)<0.2", "L=a0(xyz)<0.2", .counts = "values=1"},
@@ -133,10 +137,18 @@ static void an_import_that_fails_at_any_operation_can_be_repeated(void **state)
 static void so_can_one_that_lacks_memory_or_is_interrupted(void **state)
 {
     (void)state;
-    const struct import_case cases[] = {trimmed[0], trimmed[6], trimmed[10], trimmed[14], filled[2]};
+    const struct import_case cases[] = {
+        {"L=a2(z) L#a0=a0(X)! L#a1=a1(Y)! L#X=x L#Y=y", "L#a0=- L#X=- L#Y=y L#a1=a1(Y)! L=a2(z)<1.0",
+         .after = "L=a2(z)<1.0 L#a0=- L#a1=a1(Y)! L#X=- L#Y=y"},
+        {"L=e:a0(Xy)<0.1", "L#X=~ L#Z=z L=f:a0(XyZ)", "L=e:a0(XyZ)<0.1 L#Z=z", .chain = FOLLOWS,
+         .has_value_keys = true},
+        {"L=a1(y) L#a0=a0(X)! L#X=x", "L#a0=- L#X=- L=a1(yw)", .after = "L=a1(yw) L#a0=a0(X)! L#X=x"},
+        {"L=a1(Y) L#a0=- L#X=- L#Y=-", "L#a0=a0(X)! L#X=x L#Y=y L=a1(Y)", .after = "L=a1(Y) L#a0=a0(X)! L#X=x L#Y=y"},
+        {"L=a0(x)", "L=text", NULL, .error = AREG_ESTALE, .said = ANOTHER},
+    };
     run_with_hardship(cases, COUNT_OF(cases), HARDSHIP_MEMORY);
     run_with_hardship(cases, COUNT_OF(cases), HARDSHIP_TIMEOUT);
-    run_with_hardship(&filled[2], 1, HARDSHIP_INTERRUPT);
+    run_with_hardship(&cases[3], 1, HARDSHIP_INTERRUPT);
 }
 
 /* ---------------------------------------------------------------- logs that are skipped */
@@ -280,7 +292,13 @@ static void holes_that_remain_are_reported_with_their_positions(void **state)
          .chain = FOLLOWS_OTHER},
         {"L=a1(y) L#a0=-", "L#a0=~ L=a1(yz)", "L=a1(yz) L#a0=-", "values=1 unchanged=1 skipped=1", AREG_ECORRUPT,
          "lacks 1 of", .chain = FOLLOWS},
+        {"L=a1(Y) L#Y=-", "L#Y=y L=a1(Yz)", "L=a1(Yz) L#Y=y", "values=2 skipped=1", AREG_ECORRUPT,
+         .said = "lacks 1 of"},
+        {"L=a0(Xy)<0.1", "L#X=~ L=a0(XyZ)", "L=a0(XyZ)<0.1", "values=1 unchanged=1 skipped=1", AREG_ECORRUPT,
+         "lacks 1 of", .chain = FOLLOWS},
         /* After a later part, the head must follow. */
+        {"L=a0(x)<0.1", "L#Y=~ L#a0=a0(xY)! L=a1(z)", "L=a1(z)<0.1 L#a0=a0(xY)!", "values=2 unchanged=1 skipped=1",
+         AREG_ECORRUPT, "lacks 1 of", .chain = FOLLOWS},
         {"L=a0(x)", "L#a0=a0(xY)! L#Y=~ L=a1(z)", "L=a1(z) L#a0=a0(xY)!", "values=2 unchanged=1 skipped=1",
          AREG_ECORRUPT, "lacks 1 of", .chain = FOLLOWS},
         {"L=a1(y) L#a0=a0(X)!", "L#a0=~ L#X=~ L=a1(yz)", NULL, "unchanged=2 skipped=1", AREG_ESTALE, LACKS_PARTS,

@@ -1,6 +1,7 @@
 /*
  * The import of objects, and of the buckets of S3. import_text.h explains the notation.
  */
+#include "client/backup/holes.h"
 #include "import_text.h"
 
 #define LACKS_PIECES "skipped k: in pool o: the file lacks some of its pieces"
@@ -112,6 +113,55 @@ static void a_piece_must_be_of_its_object_and_have_its_size(void **state)
     }
 }
 
+static void neither_an_encrypted_body_nor_an_encrypted_piece_enters_another_pool(void **state)
+{
+    (void)state;
+    __attribute__((cleanup(slice_unref))) struct slice sealed = value_of_text("e:efgh");
+    __attribute__((cleanup(slice_unref))) struct slice name =
+        name_encode(&(struct object_name){.has_manifest = true, .manifest.body = sealed});
+    for (unsigned has_piece = 0; has_piece < 2; has_piece++) {
+        target_open(POOL_PLAIN);
+        target_add_pool("o", POOL_OBJECTS);
+        target.own_pool = "o";
+        file_begin(FULL_ID, (struct export_header){.pool = "x"}, "");
+        file_add_pool("x", POOL_OBJECTS, 0);
+        file_add_text(has_piece ? "x:k={abcd____}" : "");
+        file_add((struct export_record){has_piece ? EXPORT_PIECE : EXPORT_PUT, text_slice("nk"), .pool.name = "x",
+                                        .tag = {7, 7}, .flags = EXPORT_OBJECTS, .base = {has_piece, 2},
+                                        .value = has_piece ? sealed : name});
+        file_end();
+        assert_int_equal(import_file(0), AREG_EINVAL);
+        assert_said("bound to their pool");
+        assert_stored(has_piece ? "o:k=-" : "");
+    }
+}
+
+static void a_hole_is_found_also_beyond_the_first_window_of_pieces(void **state)
+{
+    (void)state;
+    enum { PIECE_COUNT = BACKUP_WINDOW_COUNT + 2 };
+    static struct reads reads;
+    __attribute__((cleanup(slice_unref))) struct slice table =
+        table_encode(1, &(struct areg_part){.bytes = PIECE_COUNT}, 1);
+    const struct manifest manifest = {.bytes = PIECE_COUNT, .table = table};
+    target_open(POOL_PLAIN);
+    for (uint32_t index = 0; index < PIECE_COUNT; index++) {
+        struct object_key room;
+        const struct slice key =
+            object_key((struct object_place){OBJECT_PIECE, text_slice("k"), .index = index}, &room);
+        target_write(target_shard("", key), key, index < PIECE_COUNT - 1 ? STORED_VALUE : STORED_WITHOUT_FRAGMENTS,
+                     value_of_text("x"));
+    }
+    for (enum client_op_kind kind = CLIENT_GET; kind <= CLIENT_STAT; kind++) {
+        enum areg_error found;
+        reads.backup = target_begin();
+        assert_true(object_find_hole(&reads, text_slice("nk"), &manifest, kind, &found));
+        assert_int_equal(found, kind == CLIENT_GET ? AREG_ECORRUPT : AREG_OK);
+        assert_int_equal(target.op_counts[kind], PIECE_COUNT);
+        assert_false(reads.only_stats);
+    }
+}
+
 /* ---------------------------------------------------------------- buckets */
 
 #define BUCKET "o:.buckets/abc="
@@ -220,6 +270,8 @@ int main(void)
         cmocka_unit_test(an_import_of_objects_that_fails_at_any_point_can_be_repeated),
         cmocka_unit_test(an_object_that_cannot_be_written_whole_is_reported),
         cmocka_unit_test(a_piece_must_be_of_its_object_and_have_its_size),
+        cmocka_unit_test(neither_an_encrypted_body_nor_an_encrypted_piece_enters_another_pool),
+        cmocka_unit_test(a_hole_is_found_also_beyond_the_first_window_of_pieces),
         cmocka_unit_test(an_object_is_imported_only_into_its_own_bucket),
         cmocka_unit_test(a_bucket_is_read_once_for_all_its_objects),
         cmocka_unit_test(a_bucket_replaces_another_one_only_with_the_whole_file),

@@ -8,6 +8,7 @@
 static const struct export_header full;
 static const struct export_header next = {.since_id = FULL_ID};
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the order is that of the rows */
 struct pool_case {
     const char *pools; /* of the file, one letter each; a capital one is deleted. "o" and "q" have objects */
     const char *file;
@@ -194,6 +195,38 @@ static void missing_shards_count_only_in_the_pools_that_are_imported(void **stat
     }
 }
 
+static void a_part_is_sought_only_in_the_pool_of_the_client(void **state)
+{
+    (void)state;
+    target_open(POOL_PLAIN);
+    target_add_pool("p", POOL_PLAIN);
+    target.own_pool = "p";
+    file_begin(FULL_ID, full, "");
+    file_add_pool("p", POOL_PLAIN, 0);
+    file_add_text("a=1 b=2 p:b=3");
+    file_end();
+    assert_int_equal(target_import(file.bytes, (struct import_request){.selection.prefix = text_slice("a")}),
+                     AREG_ENOTFOUND);
+    assert_int_equal(target_import(file.bytes, (struct import_request){.selection.prefix = text_slice("b")}), AREG_OK);
+    assert_stored("p:b=3");
+}
+
+static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description(void **state)
+{
+    (void)state;
+    for (unsigned is_object = 0; is_object < 2; is_object++) {
+        target_open(POOL_PLAIN);
+        target_add_pool("p", is_object ? POOL_PLAIN : POOL_OBJECTS);
+        file_begin(FULL_ID, full, "");
+        file_add((struct export_record){EXPORT_DEL, text_slice("nk"), .pool.name = "p",
+                                        .flags = is_object ? EXPORT_OBJECTS : 0});
+        file_end();
+        assert_int_equal(import_file(0), AREG_EINVAL);
+        assert_said("into one of their kind");
+        assert_stored("");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +235,8 @@ int main(void)
         cmocka_unit_test(only_an_import_of_all_keys_of_a_journal_counts_as_a_restore),
         cmocka_unit_test(each_pool_has_its_own_order_and_progress),
         cmocka_unit_test(missing_shards_count_only_in_the_pools_that_are_imported),
+        cmocka_unit_test(a_part_is_sought_only_in_the_pool_of_the_client),
+        cmocka_unit_test(a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }

@@ -24,7 +24,8 @@ static struct {
     const char *failing; /* the names of system calls, or NULL: any */
     unsigned passed_count;
     unsigned failure_count;
-    int error; /* 0: none fails */
+    int error;               /* 0: none fails */
+    void (*meanwhile)(void); /* runs instead of the failure; or NULL */
     char calls[TEXT_BYTES];
     size_t step_bytes; /* of each read and write, at most; 0: any */
     bool moves_no_data;
@@ -53,8 +54,10 @@ static bool fails(const char *name)
         return false;
     }
     world.failure_count--;
+    if (world.meanwhile)
+        world.meanwhile();
     errno = world.error;
-    return true;
+    return !world.meanwhile;
 }
 
 static void fail_once(const char *names, int error)

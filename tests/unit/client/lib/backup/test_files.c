@@ -316,7 +316,31 @@ static void the_longer_of_two_interrupted_exports_is_the_salvage(void **state)
     file_sink_close(&file);
 }
 
-/* "./././.../out", of this length. */
+static void finish_other_export(void)
+{
+    assert_int_equal(__real_rename("out.partial", "out"), 0);
+}
+
+static void begin_third_export(void)
+{
+    finish_other_export();
+    write_file("out.partial", "third");
+}
+
+static void a_partial_file_that_another_export_has_just_finished_is_left_alone(void **state)
+{
+    (void)state;
+    for (unsigned has_third = 0; has_third < 2; has_third++) {
+        write_file("out.partial", "other");
+        fail_once("flock", 0);
+        world.meanwhile = has_third ? begin_third_export : finish_other_export;
+        assert_false(export_text("out", "new", NULL));
+        assert_failure(AREG_EBUSY, "another export");
+        assert_files(has_third ? "out=other out.partial=third " : "out=other ");
+    }
+}
+
+/* ".///.../out", of this length. */
 static const char *long_path(size_t bytes)
 {
     static char path[PATH_MAX];
@@ -469,6 +493,7 @@ static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **state)
     assert_false(open_spool("absent/out.partial"));
     assert_failure(AREG_EIO, "cannot create a temporary file in absent/: No such file or directory");
     file_spool_close(&spool_file);
+    /* NOLINTBEGIN(concurrency-mt-unsafe): no other thread runs */
     assert_int_equal(setenv("TMPDIR", "absent", 1), 0);
     assert_false(open_spool(NULL));
     assert_failure(AREG_EIO, "in absent: No such file or directory; to choose another directory, set TMPDIR");
@@ -479,6 +504,7 @@ static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **state)
         assert_string_equal(spool_file.directory, "/var/tmp");
         file_spool_close(&spool_file);
     }
+    /* NOLINTEND(concurrency-mt-unsafe) */
     renew_owner();
 
     world.disk = (struct statvfs){.f_frsize = 2, .f_blocks = 1, .f_bfree = 6 * GIB, .f_bavail = 5 * GIB};
@@ -628,6 +654,17 @@ static void use_handle(struct backup *backup)
     assert_false(backup_tick(backup));
 }
 
+static void export_in_callback(const struct areg_result *result, void *arg)
+{
+    (void)result;
+    const unsigned run_count = world.run_count;
+    assert_int_equal(export_check(arg, NULL, NULL), AREG_EINVAL);
+    assert_int_equal(import_abandon(arg, NULL), AREG_EINVAL);
+    assert_int_equal(import_find_open(arg, NULL, 0, NULL), AREG_EINVAL);
+    assert_int_equal(world.run_count, run_count);
+    world.procedure = NULL;
+}
+
 static void the_handle_goes_on_while_a_file_is_awaited_and_gets_the_failure(void **state)
 {
     (void)state;
@@ -642,6 +679,11 @@ static void the_handle_goes_on_while_a_file_is_awaited_and_gets_the_failure(void
     assert_int_equal(export_check(client, &options, NULL), AREG_ECANCELED);
     assert_string_equal(areg_detail(client), "interrupted");
     assert_int_equal(client->call_depth, 0);
+    const struct areg_request get = {
+        .op = AREG_GET, .key = "x", .key_bytes = 1, .done = export_in_callback, .arg = client};
+    assert_int_equal(areg_submit(client, &get, 1, NULL), AREG_OK);
+    while (world.procedure)
+        assert_int_equal(handle_step(client), AREG_OK);
     areg_close(client);
     local_hosts_stop(hosts);
     first_open_count = open_count();
@@ -656,6 +698,7 @@ int main(void)
         TEST(a_failure_never_costs_the_former_file_and_a_full_disk_gets_its_room_back),
         TEST(a_former_file_is_kept_on_request_unless_it_is_empty),
         TEST(the_longer_of_two_interrupted_exports_is_the_salvage),
+        TEST(a_partial_file_that_another_export_has_just_finished_is_left_alone),
         TEST(a_sink_that_cannot_be_opened_says_why),
         TEST(a_redirected_file_is_flushed_and_the_disk_writes_behind),
         TEST(a_spool_is_like_an_array),

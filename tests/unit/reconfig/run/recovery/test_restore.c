@@ -455,6 +455,7 @@ static void only_transactional_pools_are_compacted(void **state)
 
 enum { ABSENT = 0, REMOVED = -1 }; /* beside the roles */
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the order is that of the rows */
 struct key_row {
     uint8_t key;
     const char *name;
