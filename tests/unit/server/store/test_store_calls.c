@@ -468,7 +468,10 @@ static void a_failed_commit_of_the_index_stops_the_store_unless_the_disk_is_full
         calls_fail_all("mdb_txn_commit", cases[i].commit_code);
         calls_fail_all("fallocate data.mdb", cases[i].space_code);
         calls_fail("mdb_txn_begin", 1, cases[i].next_code);
+        calls_record("* data.mdb");
         assert_int_equal(checkpoint(), cases[i].error);
+        const bool is_withdrawn = strstr(calls_recorded(), "pwrite data.mdb, fsync data.mdb") != NULL;
+        assert_int_equal(is_withdrawn, cases[i].next_code == MDB_PANIC);
         calls_calm();
         calls_record("pwrite*|fallocate *|ftruncate *|mdb_put");
         if (cases[i].error == AREG_EIO) {
@@ -622,7 +625,10 @@ static int exit_code_with_crash_in(const char *call)
         setenv("CMOCKA_TEST_ABORT", "1", 1); /* or the child would run the remaining tests */
         signal(SIGSEGV, crash);
         store_on_damage(stop);
-        store_on_damage(stop); /* A second call keeps the earlier handler. */
+        store_on_damage(stop);                               /* A second call keeps the earlier handler. */
+        const struct guard closed = {.map_bytes = SIZE_MAX}; /* Its map no longer counts. */
+        guard_watch(&closed);
+        guard_unwatch(&closed);
         site_open();
         calls_fail(call, 0, CALL_CRASHES);
         _exit(write_next() || checkpoint() || read_all());
