@@ -616,7 +616,7 @@ static void crash(int number)
     _exit(number == SIGSEGV ? EXIT_CRASHED : EXIT_FAILURE);
 }
 
-static int exit_code_with_crash_in(const char *call)
+static int exit_code_with_crash_in(const char *call, bool is_in_map)
 {
     int status;
     const pid_t child = fork();
@@ -625,10 +625,11 @@ static int exit_code_with_crash_in(const char *call)
         setenv("CMOCKA_TEST_ABORT", "1", 1); /* or the child would run the remaining tests */
         signal(SIGSEGV, crash);
         store_on_damage(stop);
-        store_on_damage(stop);                               /* A second call keeps the earlier handler. */
-        const struct guard closed = {.map_bytes = SIZE_MAX}; /* Its map no longer counts. */
-        guard_watch(&closed);
-        guard_unwatch(&closed);
+        store_on_damage(stop); /* A second call keeps the earlier handler. */
+        const struct guard other = {.directory = -1, .map_bytes = SIZE_MAX};
+        guard_watch(&other);
+        if (!is_in_map)
+            guard_unwatch(&other);
         site_open();
         calls_fail(call, 0, CALL_CRASHES);
         _exit(write_next() || checkpoint() || read_all());
@@ -646,12 +647,22 @@ static void a_crash_counts_as_damage_exactly_in_the_calls_that_follow_pages(void
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
         const bool is_damage = call_matches(calls[i], FOLLOWS_PAGES);
         site_close();
-        assert_int_equal(exit_code_with_crash_in(calls[i]), is_damage ? EXIT_STOPPED : EXIT_CRASHED);
+        assert_int_equal(exit_code_with_crash_in(calls[i], false), is_damage ? EXIT_STOPPED : EXIT_CRASHED);
         if (is_damage)
             expect_marker("(SIGSEGV)");
         site_open();
         assert_int_equal(write_next(), AREG_OK);
     }
+}
+
+static void a_crash_in_a_map_counts_as_damage_also_after_many_stores_were_closed(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 20; i++) {
+        site_open();
+        site_close();
+    }
+    assert_int_equal(exit_code_with_crash_in("fsync *", true), EXIT_STOPPED);
 }
 
 /* ---------------------------------------------------------------- mending */
@@ -756,6 +767,7 @@ int main(void)
         CASE(an_error_of_the_disk_while_the_log_grows_stops_all_writes),
         CASE(a_bad_page_in_any_call_of_lmdb_leaves_a_marker),
         CASE(a_crash_counts_as_damage_exactly_in_the_calls_that_follow_pages),
+        CASE(a_crash_in_a_map_counts_as_damage_also_after_many_stores_were_closed),
         CASE(any_call_of_the_mending_may_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
