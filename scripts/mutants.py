@@ -18,7 +18,7 @@ import signal
 import subprocess
 import sys
 import time
-from typing import Iterator, Optional
+from typing import Iterator, NamedTuple, Optional
 
 import profiles
 from mutations import Mutant, mutants_of
@@ -60,24 +60,29 @@ def stop(process: subprocess.Popen[bytes]) -> None:
             process.wait(timeout=10)
 
 
-def first_failure(runs: list[Run], tests: dict[str, Test]) -> Optional[str]:
+class Failure(NamedTuple):
+    run: Run
+    is_timeout: bool
+
+
+def first_failure(runs: list[Run], tests: dict[str, Test]) -> Optional[Failure]:
     """Runs these tests at once. A test also fails if it takes much longer than without a mutant."""
     deadline = time.monotonic() + 15 + 5 * max(run.seconds for run in runs)
-    running: dict[int, tuple[str, subprocess.Popen[bytes]]] = {}
+    running: dict[int, tuple[Run, subprocess.Popen[bytes]]] = {}
     with contextlib.ExitStack() as stack:
         for run in runs:
             process = start(tests[run.test])
             stack.callback(stop, process)
             descriptor = os.pidfd_open(process.pid)
             stack.callback(os.close, descriptor)
-            running[descriptor] = run.test, process
+            running[descriptor] = run, process
         while running:
             ended = select.select(list(running), [], [], max(deadline - time.monotonic(), 0))[0]
             if not ended:
-                return f"{next(iter(running.values()))[0]} (timeout)"
-            for name, process in map(running.pop, ended):
+                return Failure(next(iter(running.values()))[0], is_timeout=True)
+            for run, process in map(running.pop, ended):
                 if process.wait() != 0:
-                    return name
+                    return Failure(run, is_timeout=False)
     return None
 
 
@@ -102,21 +107,45 @@ class Trials:
                 seconds_left -= run.seconds
                 yield run
 
+    def groups(self, runs: list[Run]) -> Iterator[list[Run]]:
+        """The first tests are the most likely to fail, so groups begin small."""
+        done_count = 0
+        while done_count < len(runs):
+            group = runs[done_count:done_count + min(done_count + 1, self.options.jobs)]
+            if any(self.tests[run.test].runs_alone for run in group):
+                group = group[:1]
+            yield group
+            done_count += len(group)
+
+    def build(self, runs: list[Run], environment: dict[str, str]) -> bool:
+        """False: the mutant does not compile."""
+        result = profiles.build([target for run in runs for target in self.tests[run.test].targets()], environment)
+        if result.returncode != 0 and not re.search(rf"^{MUTANT_SOURCE.name}:.*error", result.stdout, re.MULTILINE):
+            sys.exit(result.stdout + result.stderr)
+        return result.returncode == 0
+
+    def passes_without_mutant(self, run: Run, path: str) -> bool:
+        profiles.compile_originals([path])
+        return self.build([run], profiles.CCACHE_ENVIRONMENT) and not first_failure([run], self.tests)
+
     def verdict(self, mutant: Mutant) -> Optional[str]:
         """None: the mutant does not compile."""
         covering = [run for run in self.runs if mutant.line in run.lines[mutant.path]]
         chosen = list(self.affordable(sorted(covering, key=lambda run: self.cost(run, mutant.path))))
         environment = plant(mutant)
-        done_count = 0
-        while done_count < len(chosen):
-            group = chosen[done_count:done_count + min(done_count + 1, self.options.jobs)]
-            targets = [target for run in group for target in self.tests[run.test].targets()]
-            if profiles.build(targets, environment).returncode != 0:
+        for group in self.groups(chosen):
+            if not self.build(group, environment):
                 return None
-            if finder := first_failure(group, self.tests):
-                self.finds[mutant.path, finder] += 1
-                return f"found by {finder}"
-            done_count += len(group)
+            if not (failure := first_failure(group, self.tests)):
+                continue
+            # A busy machine can also cause a timeout, or the failure of a test with real processes.
+            is_doubtful = failure.is_timeout or failure.run.test.startswith("cluster.")
+            if is_doubtful and not self.passes_without_mutant(failure.run, mutant.path):
+                print(f"mutants: {failure.run.test} also fails without a mutant, and is left out", flush=True)
+                self.runs.remove(failure.run)
+                return self.verdict(mutant)
+            self.finds[mutant.path, failure.run.test] += 1
+            return f"found by {failure.run.test}{' (timeout)' if failure.is_timeout else ''}"
         return f"SURVIVED {len(chosen)} of the {len(covering)} tests that run this line"
 
 

@@ -28,6 +28,7 @@ BUILD = ROOT / "build/cov"
 COUNTERS = BUILD / "counters"  # tests/tiers.cmake gives each test a folder here
 PROFILES = BUILD / "profiles"
 MUTANT_SOURCE = BUILD / "mutant.c"
+CCACHE_ENVIRONMENT = {"CCACHE_DEPEND": "1", "CCACHE_BASEDIR": str(ROOT)}  # as in scripts/build.sh
 # What tests in Python or the shell run, or preload.
 PROGRAMS = ["areg", "aregd", "areg-lab", "areg-reconfig", "areg-s3", "areg-s3-planted", "dying_client", "lazy_lab",
             "date_layer", "disk_layer", "flush_layer", "power_layer"]
@@ -39,6 +40,7 @@ class Test:
     command: list[str]  # empty while its program is not built
     folder: str
     environment: dict[str, str]
+    runs_alone: bool
 
     def targets(self) -> list[str]:
         if not self.command:
@@ -54,7 +56,8 @@ def list_tests(pattern: str) -> dict[str, Test]:
         properties = {entry["name"]: entry["value"] for entry in test["properties"]}
         environment = dict(entry.split("=", 1) for entry in properties.get("ENVIRONMENT", []))
         environment.pop("LLVM_PROFILE_FILE", None)
-        tests[test["name"]] = Test(test["name"], test.get("command", []), properties["WORKING_DIRECTORY"], environment)
+        tests[test["name"]] = Test(test["name"], test.get("command", []), properties["WORKING_DIRECTORY"], environment,
+                                   bool(properties.get("RUN_SERIAL")))
     return tests
 
 
@@ -91,7 +94,7 @@ def compile_originals(sources: list[str]) -> None:
     """The objects tell where the counted parts are. They may be outdated, or those of a mutant."""
     MUTANT_SOURCE.unlink(missing_ok=True)
     objects = [name for path in sources for name in objects_of(path)]
-    result = build(objects, {"CCACHE_DEPEND": "1", "CCACHE_BASEDIR": str(ROOT)})  # as in scripts/build.sh
+    result = build(objects, CCACHE_ENVIRONMENT)
     if result.returncode != 0:
         sys.exit(result.stdout + result.stderr)
 
