@@ -32,7 +32,7 @@ static struct host_set find_reached(const struct cluster_view *view)
     struct host_set reached = {0};
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct host_asked *host = asked_at(view, i);
-        if (!host || !host_is_there(host))
+        if (!host || (!host_is_there(host) && !host->is_too_old)) /* An upgrade brings such a host back. */
             continue;
         host_set_add(&reached, i);
         struct json_reader reader = status_heard_reader(&host->status);

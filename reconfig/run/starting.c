@@ -7,7 +7,7 @@
 
 static bool is_late(const struct host_asked *host)
 {
-    return host->may_be_starting && !host->denial && !(host->is_up && host->has_answered);
+    return host->may_be_starting && !host->denial && !host->is_too_old && !(host->is_up && host->has_answered);
 }
 
 /* Without the other hosts, the query lasts until one of the late ones has answered. */

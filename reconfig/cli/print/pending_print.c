@@ -1,5 +1,6 @@
 #include "reconfig/cli/print/pending_print.h"
 
+#include "core/level.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/map_print.h"
@@ -42,7 +43,7 @@ void pending_print_transfer(const struct shard *shard, const struct workers *wor
             continue;
         }
         if (!worker_has_told(host)) {
-            puts(host->is_up ? "up, but reports no progress" : "down");
+            puts(host->is_too_old ? LEVEL_TOO_OLD_TEXT : host->is_up ? "up, but reports no progress" : "down");
             continue;
         }
         printf("%u of its %u slices, %" PRIu64 " registers, %s", count_bits(progress->parts_moved),

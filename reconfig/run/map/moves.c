@@ -2,6 +2,7 @@
 
 #include "client/engine/moved.h"
 #include "core/cluster/compaction.h"
+#include "core/level.h"
 #include "core/text/append.h"
 #include "reconfig/run/change/report.h"
 #include "reconfig/run/change/verdict.h"
@@ -62,6 +63,8 @@ static enum exit_code check_host(const struct admin *admin, const struct host_as
     if (host->denial)
         return admin_fail_with(admin, EXIT_CODE_DENIED, "%s at %s: %s; nothing was changed", id, host->address,
                                denial_sentence(host->denial));
+    if (host->is_too_old)
+        return admin_fail_with(admin, EXIT_CODE_VERSION, "%s " LEVEL_TOO_OLD_TEXT "; nothing was changed", id);
     if (!host->is_up)
         return admin_fail_with(admin, EXIT_CODE_UNAVAILABLE,
                                "%s does not answer at %s; nothing was changed. Start it with --listen %s", id,

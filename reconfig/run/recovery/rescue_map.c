@@ -4,6 +4,7 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/cluster/map_pools.h"
+#include "core/level.h"
 #include "core/text/append.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/placement/map_edit.h"
@@ -147,6 +148,9 @@ static enum exit_code ask_successors(struct rescue_map *rescue, const struct map
         const enum exit_code code = admin_fail(rescue->admin, starting_ask(rescue->admin, host, 1));
         if (code)
             return code;
+        if (host->is_too_old)
+            return admin_fail_with(rescue->admin, EXIT_CODE_VERSION, "%s " LEVEL_TOO_OLD_TEXT "; nothing was changed",
+                                   id);
         if (!host_is_there(host) && !host->denial)
             return admin_fail_with(rescue->admin, EXIT_CODE_UNAVAILABLE,
                                    "%s does not answer at %s: start it, or name only %s; nothing was changed", id,

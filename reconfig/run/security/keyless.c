@@ -25,13 +25,16 @@ const char *host_security_name(enum host_security security)
 enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count)
 {
     bool is_seen[SECURITY_CLOSED + 1] = {0};
-    for (unsigned i = 0; i < host_count; i++)
+    bool has_too_old = false; /* It runs, and may serve everybody. */
+    for (unsigned i = 0; i < host_count; i++) {
         is_seen[host_security(&hosts[i])] |= hosts[i].membership_count > 0;
+        has_too_old |= hosts[i].is_too_old && hosts[i].membership_count > 0;
+    }
     if (is_seen[SECURITY_OFF])
         return is_seen[SECURITY_OPEN] || is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_KEYED : EXPOSURE_NO_KEYS;
     if (is_seen[SECURITY_OPEN])
         return is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_CLOSED : EXPOSURE_NOT_CLOSED;
-    return is_seen[SECURITY_CLOSED] ? EXPOSURE_CLOSED : EXPOSURE_UNKNOWN;
+    return is_seen[SECURITY_CLOSED] && !has_too_old ? EXPOSURE_CLOSED : EXPOSURE_UNKNOWN;
 }
 
 /* ---------------------------------------------------------------- lists that differ */

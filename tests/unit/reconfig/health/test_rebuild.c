@@ -243,6 +243,15 @@ static void a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s(
     expect("", "");
 }
 
+static void a_host_that_runs_too_old_a_release_is_not_rebuilt(void **state)
+{
+    (void)state;
+    start(8, 3);
+    set_down("7");
+    bench.hosts[7].is_too_old = true;
+    expect("", "");
+}
+
 static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **state)
 {
     (void)state;
@@ -527,6 +536,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_teardown(name, stop)
     const struct CMUnitTest tests[] = {
         TEST(a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s),
+        TEST(a_host_that_runs_too_old_a_release_is_not_rebuilt),
         TEST(nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map),
         TEST(only_the_members_of_the_shard_of_the_map_see_to_it),
         TEST(several_hosts_that_are_more_than_a_quarter_are_an_outage),

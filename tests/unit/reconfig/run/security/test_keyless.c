@@ -39,6 +39,15 @@ static void a_cluster_is_closed_only_if_every_member_that_answers_is(void **stat
     }
 }
 
+static void a_cluster_with_a_member_that_is_too_old_is_not_called_closed(void **state)
+{
+    (void)state;
+    struct host_asked hosts[] = {member_with(NULL), member_with("{\"security\":{\"state\":\"closed\"}}")};
+    hosts[0].is_too_old = true;
+    assert_int_equal(exposure_of(hosts, 2), EXPOSURE_UNKNOWN);
+    hosts_fini(hosts, 2);
+}
+
 static void a_refusal_shows_whether_the_host_has_a_key(void **state)
 {
     (void)state;
@@ -93,6 +102,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cluster_is_closed_only_if_every_member_that_answers_is),
+        cmocka_unit_test(a_cluster_with_a_member_that_is_too_old_is_not_called_closed),
         cmocka_unit_test(a_refusal_shows_whether_the_host_has_a_key),
         cmocka_unit_test(a_host_is_adrift_if_its_list_is_unconfirmed_or_in_the_minority),
         cmocka_unit_test(open_callers_are_summed_up_by_address_and_made_printable),
