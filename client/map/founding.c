@@ -139,7 +139,10 @@ static void write_second_map(struct map_job *job)
         return;
     }
     map_unref(map);
-    job_fail(job, error, error == AREG_EINVAL ? "the configurations name more than %d hosts" : "", HOST_COUNT_MAX);
+    if (error == AREG_EINVAL)
+        job_fail(job, error, "the configurations name more than %d hosts", HOST_COUNT_MAX);
+    else
+        job_fail(job, error, "%s", "");
 }
 
 static void write_first_map(struct map_job *job)

@@ -148,7 +148,7 @@ static void assert_batches(struct areg_call *call, const char *expected)
         for (size_t i = 0; i < call->count; i++)
             end = call->keys ? mempcpy(end, call->keys[i].key, call->keys[i].key_bytes)
                              : mempcpy(end, call->records[i].data, call->records[i].data_bytes);
-        end = mempcpy(end, " ", call->count > 0);
+        end = mempcpy(end, " ", call->count > 0 ? 1 : 0);
         goes_on = call->state == AREG_CALL_PAUSED;
         if (goes_on)
             assert_ok(resume(call, AREG_LEAVE, ""));

@@ -653,7 +653,17 @@ static void a_store_with_a_bad_state_is_neither_raised_nor_written(void **state)
     }
 }
 
-enum feature { PLAIN_POOL, DECIDED_POOL, TRANSACTIONAL_POOL, OBJECT_POOL, HANDOFFS, CEILING, TTL, LOCK, LOCKED_TTL };
+enum stored_feature {
+    PLAIN_POOL,
+    DECIDED_POOL,
+    TRANSACTIONAL_POOL,
+    OBJECT_POOL,
+    HANDOFFS,
+    CEILING,
+    TTL,
+    LOCK,
+    LOCKED_TTL
+};
 
 /** Put a value, perhaps with a TTL, and then perhaps an intent on it. */
 static void put_locked(struct store_txn *txn, uint64_t ttl_ms, bool is_locked)
@@ -673,7 +683,7 @@ static void put_locked(struct store_txn *txn, uint64_t ttl_ms, bool is_locked)
     sample_put(txn, 1, "k", &now);
 }
 
-static void feature_use(struct store_txn *txn, enum feature feature)
+static void feature_use(struct store_txn *txn, enum stored_feature feature)
 {
     static const enum pool_kind kinds[] = {POOL_PLAIN, POOL_DECIDED, POOL_TRANSACTIONAL, POOL_OBJECTS};
     if (feature <= OBJECT_POOL)
@@ -693,7 +703,7 @@ static void a_format_rises_with_the_first_use_of_what_earlier_releases_cannot_re
                                        [OBJECT_POOL] = 3, [HANDOFFS] = 4,     [CEILING] = 4,
                                        [TTL] = 2,         [LOCK] = 2,         [LOCKED_TTL] = 4};
     for (uint32_t before = STORE_FORMAT; before <= STORE_FORMAT_MAX; before++) {
-        for (enum feature feature = 0; feature <= LOCKED_TTL; feature++) {
+        for (enum stored_feature feature = 0; feature <= LOCKED_TTL; feature++) {
             struct bench bench;
             bench_init(&bench, BENCH_MEMORY);
             state_plant(&bench, state_body(before, PLAIN_BYTES));
