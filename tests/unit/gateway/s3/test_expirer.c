@@ -212,7 +212,7 @@ static void a_pass_reaches_all_objects_of_all_buckets_once(void **state)
 {
     (void)state;
     char name[32];
-    for (unsigned i = 0; i <= PAGE_COUNT; i++) {
+    for (unsigned i = 0; i < PAGE_COUNT + 2; i++) {
         snprintf(name, sizeof name, "b%03u", i);
         put_bucket(name, RULES(RULE("", EXPIRE(1))));
         snprintf(name, sizeof name, "b%03u/", i);
@@ -226,18 +226,18 @@ static void a_pass_reaches_all_objects_of_all_buckets_once(void **state)
     assert_non_null(strstr(around.log, "of b001: objects deleted: 50, "));
 }
 
-/* Returns the calls of a pass on day 2, for a bucket with one young object. */
+/* Returns the calls of a pass on day 2, for a bucket with one object of day 0. */
 static unsigned count_calls(const char *rules)
 {
     restart();
     put_bucket("logs", rules);
-    put("logs/young");
+    put("logs/key");
     pass_at(midnight_ns(2));
-    assert_string_equal(around.log, "");
+    assert_int_equal(gateway.metrics.failed_pass_count, 0);
     return around.call_count;
 }
 
-static void a_rule_costs_only_the_listings_that_can_find_something(void **state)
+static void a_rule_costs_only_the_calls_that_it_needs(void **state)
 {
     (void)state;
     const unsigned idle_count =
@@ -246,6 +246,7 @@ static void a_rule_costs_only_the_listings_that_can_find_something(void **state)
                      idle_count);
     assert_int_equal(count_calls(RULES(RULE("", EXPIRE(9)))), idle_count + 1);
     assert_int_equal(count_calls(RULES(RULE("", ABORT(9)))), idle_count + 1);
+    assert_int_equal(count_calls(RULES(RULE("", EXPIRE(1)))), idle_count + 5); /* It reads no tags before the delete. */
     char rules[2048];
     snprintf(rules, sizeof rules, RULES(RULE(PREFIX("%0*d"), EXPIRE(1))), (int)AREG_NAME_BYTES_MAX, 0);
     assert_int_equal(count_calls(rules), idle_count); /* No name is so long. */
@@ -569,7 +570,7 @@ int main(void)
         TEST(an_object_needs_all_tags_of_a_rule_and_may_have_more),
         TEST(rules_spare_other_buckets_and_what_a_former_bucket_of_their_name_has_left),
         TEST(a_pass_reaches_all_objects_of_all_buckets_once),
-        TEST(a_rule_costs_only_the_listings_that_can_find_something),
+        TEST(a_rule_costs_only_the_calls_that_it_needs),
         TEST(an_object_stays_if_its_tag_is_removed_at_any_time_before_its_delete),
         TEST(an_object_stays_if_it_is_written_at_any_time_before_its_delete),
         TEST(what_another_gateway_has_deleted_is_no_failure_and_does_not_count),
