@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/cluster/floor.h"
+#include "server/replica/engine.h"
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"
 
@@ -239,6 +240,33 @@ static void watch_mend(struct sim *sim, const struct sim_host *host, const struc
                    host->id.text, TAG_ARGUMENTS(note->mend.entry.tag));
 }
 
+/* The writer refuses the puts below the record's promise, the bound, and a promise that is only in memory. */
+static struct tag promise_of_writer(const struct sim_host *host, const struct request *request)
+{
+    const struct replica *replica = host->replica;
+    const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
+    struct tag promised = tag_max(state_in(host->txn, request).promised, seat_of(membership, host->txn).promised);
+    for (uint32_t i = 0; i < replica->promises.bucket_count; i++) {
+        const struct promise *promise = promises_at(&replica->promises, i);
+        if (promise && promise->slot == membership->slot && slice_equal(promise->key, request->key))
+            promised = tag_max(promised, promise->ballot);
+    }
+    return promised;
+}
+
+/* A smaller put seldom comes at the right moment, so do not wait for one. */
+static void watch_memory(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
+{
+    const struct request *request = &item->request;
+    const struct sim_host *host = &sim->hosts[host_index];
+    const bool is_judged = request->kind == MESSAGE_CLAIM ? item->status == REPLY_OK
+                                                          : item->status == REPLY_OVERTAKEN || is_accepted(item);
+    const struct shadow *shadow = is_judged ? shadow_for(sim, host_index, request) : NULL;
+    if (shadow && tag_compare(promise_of_writer(host, request), shadow->told) < 0)
+        broken_for(sim, host_key_index(sim, request->key), "D1", "host %s has forgotten its promise " TAG_FORMAT,
+                   host->id.text, TAG_ARGUMENTS(shadow->told));
+}
+
 void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_job_item *item,
                        struct promise_state before)
 {
@@ -250,6 +278,8 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
         watch_mend(sim, host, request, before);
         return;
     }
+    if (sim->configs[sequence_find(sim, request->config)]->config.kind >= POOL_TRANSACTIONAL)
+        watch_memory(sim, host_index, item);
     const bool is_stored = is_accepted(item);
     if (before.is_closed && (is_stored || !tag_equal(state_in(host->txn, request).promised, before.promised)))
         broken(sim, "D4", "host %s accepted a %s in a configuration whose successor it stores", host->id.text,
