@@ -543,8 +543,8 @@ static void spoil_handoffs_of_host_0(unsigned host_index, struct reply *reply)
     if (host_index != 0 || reply->kind != MESSAGE_GET_DATA || !reply->data.handoff.bits)
         return;
     reply->data.has_fragment = flaw != HOLLOW;
-    reply->data.handoff_checksum = 0;
     reply->payload.bytes -= flaw == SHORT;
+    reply->data.handoff_checksum = checksum_fragment(reply->payload);
     if (flaw == BUSY)
         reply->status = REPLY_BUSY;
 }

@@ -43,6 +43,7 @@ static void a_write_claims_and_puts_and_a_read_takes_one_round(void **state)
     assert_int_equal(flush_confirmations().bits, 7);
     EXPECT(get, AREG_OK, "fetch");
     assert_true(world_has_read(own_value) && tag_equal(world.done.tag, tag));
+    assert_int_equal(world_do(get, "empty"), AREG_ENOTFOUND);
     EXPECT(stat, AREG_OK, "look");
     rounds.takes_ns[0] = MS;
     rounds.takes_ns[1] = 2 * MS;
@@ -644,6 +645,18 @@ static void a_write_over_too_few_fragments_needs_no_leap(void **state)
     }
 }
 
+static void a_write_over_a_lost_value_needs_a_granted_claim_too(void **state)
+{
+    (void)state;
+    rounds_open(POOL_DECIDED, "rs:3,3", "012");
+    world_hold(0, "012", "k", rival_tag(100), old_value);
+    rival_claims();
+    world_corrupt(0, "0", "k");
+    struct client_op op = put();
+    op.access.tag_floor = rival_tag(100);
+    EXPECT(op, AREG_OK, "claim, pause, claim, put");
+}
+
 static void lose_two_records(void)
 {
     world_corrupt(0, "01", "k");
@@ -750,6 +763,7 @@ int main(void)
         TEST(an_overrun_read_asks_for_a_hold_by_itself),
         TEST(only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once),
         TEST(a_write_over_too_few_fragments_needs_no_leap),
+        TEST(a_write_over_a_lost_value_needs_a_granted_claim_too),
         TEST(a_claim_that_finds_the_value_lost_declares_no_tag_dead),
         TEST(a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinished_intent),
         TEST(only_a_transaction_completes_an_intent),

@@ -48,6 +48,7 @@ static void a_read_returns_a_confirmed_value_of_the_predecessor_and_moves_any_ot
 {
     (void)state;
     open_change(POOL_DECIDED, true);
+    assert_int_equal(world_do(put(), "another"), AREG_OK); /* The read takes over the slot of this write. */
     EXPECT(get, AREG_OK, "old fetch, fetch, old fetch");
     assert_true(world_has_read(old_value));
     EXPECT(stat, AREG_OK, "old look, look, old look");
