@@ -431,13 +431,17 @@ void stage_tell_link(const char *hosts, struct config config, enum link_status s
                (struct watch_hint){.kind = WATCH_HINT_LINK, .shard = config.shard, .next = {status, descriptor}});
 }
 
-static void note_pause(struct key_hold hold)
+static void note_pause(unsigned host, struct key_hold hold)
 {
-    stage.pause_count += hold.time_ms > 0 && hold.id != stage.pause_id;
-    if (hold.time_ms > 0 && hold.id != stage.pause_id)
+    if (hold.time_ms > 0 && hold.id != stage.pause_id) {
+        stage.pause_count++;
+        stage.pause_id = hold.id;
         stage.pause_end_ns = stage.now_ns + hold.time_ms * MS;
-    if (hold.time_ms > 0 || hold.id == stage.pause_id)
-        stage.pause_id = hold.time_ms > 0 ? hold.id : 0;
+    }
+    if (hold.time_ms > 0)
+        stage.pausing_hosts |= 1u << host;
+    else if (hold.id == stage.pause_id)
+        stage.pausing_hosts &= ~(1u << host);
 }
 
 /* A cursor is a position in the host's hints. */
@@ -491,7 +495,7 @@ static void send_request(struct port *port, uint16_t line, struct request *reque
     if (request->kind == MESSAGE_WATCH) {
         if (request->watch.cursor.bytes > 0)
             memcpy(&flight.position, request->watch.cursor.at, sizeof flight.position);
-        note_pause(request->hold);
+        note_pause(line, request->hold);
         stage.last_watch = *request;
     }
     assert_true(inside.flight_count < PAGE_COUNT_MAX);

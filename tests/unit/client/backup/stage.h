@@ -135,7 +135,8 @@ extern struct stage {
     unsigned running_count_max;
     uint64_t running_bytes_max; /* that GETs were to bring at once */
     unsigned pause_count;
-    uint64_t pause_id; /* 0: there is none at present */
+    uint64_t pause_id;      /* of the last one */
+    unsigned pausing_hosts; /* a bit for each host that has begun it, and was not told to end it */
     uint64_t pause_end_ns;
     uint64_t spool_bytes;
     uint64_t spool_peak_bytes;
@@ -205,7 +206,7 @@ struct exported *stage_export(struct stage_request request);
 /** Free the last export. False: there is none. */
 bool stage_drop_export(void);
 /** The last record of a register. */
-struct export_record *record_of(const struct exported *exported, const char *word);
+struct export_record *record_of(const struct exported *exported, const char *wanted);
 /** Write the file anew, after the test has changed its records. */
 void stage_rewrite(struct exported *exported);
 /** Let each step of this export fail in turn. It must then fail with that error, or else write the usual file. */

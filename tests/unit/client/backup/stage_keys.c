@@ -241,18 +241,31 @@ static struct slice encode_part(const char *text)
     return slice_copy(slice_borrow(encoded, writer.used_bytes));
 }
 
+static void put_piece(const char *name, unsigned long id, unsigned long index)
+{
+    char word[2 * STAGE_NAME_BYTES];
+    const char data[] = {(char)('a' + id - 1), (char)('0' + index % 10)};
+    snprintf(word, sizeof word, "%.40s/d%lu.%lu", name, id, index);
+    struct stage_key *piece = stage_key(word);
+    slice_unref(&piece->value);
+    piece->value = seal_for(piece, slice_copy(slice_borrow(data, sizeof data)));
+    piece->is_deleted = false;
+    piece->error = AREG_OK;
+    piece->tag = (struct tag){++table.write_count, 1};
+}
+
 static struct slice encode_object(struct stage_key *key, const char *word, const char *text)
 {
     char *rest;
     const unsigned long id = strtoul(text + 1, &rest, 10);
     const unsigned long piece_count = *rest == '.' ? strtoul(rest + 1, &rest, 10) : 0;
     for (unsigned long i = 0; i < piece_count; i++)
-        stage_do("%s/d%lu.%lu=%c%lu", word, id, i, (int)('a' + id - 1), i % 10);
+        put_piece(word, id, i);
     struct slice rows =
         piece_count ? table_encode(2, &(struct areg_part){.bytes = 2 * piece_count}, 1) : (struct slice){0};
     const struct object_body plain = {.seal_id = id_of(id), .bytes = 2 * piece_count, .table = rows};
     struct slice body = seal_for(key, object_body_encode(&plain));
-    struct slice label = seal_for(key, slice_copy(slice_borrow("label", 5)));
+    struct slice label = piece_count ? seal_for(key, slice_copy(TEXT("label"))) : (struct slice){0};
     struct object_name name = {.has_manifest = id > 0,
                                .has_pieces = piece_count > 0,
                                .manifest = {id_of(id), plain.bytes, .label = label, .table = rows, .body = body},

@@ -162,6 +162,10 @@ static void reads_fill_their_window_and_are_written_in_order(void **state)
     const struct exported *usual = EXPORT(0);
     assert_true(usual->report.value_count == 300 && strstr(usual->text, "k255=255 k256=256 k257=257"));
     assert_in_range(stage.running_count_max, BACKUP_WINDOW_COUNT - 1, BACKUP_WINDOW_COUNT);
+    for (unsigned i = 0; i <= BACKUP_WINDOW_COUNT; i += BACKUP_WINDOW_COUNT) {
+        many(i)->error = AREG_EUNAVAIL; /* Each read has its own second try. */
+        many(i)->error_count = 1;
+    }
     stage.ends_newest_first = true;
     assert_file(EXPORT(0), usual->text, "");
     stage.op_count_max = 2;

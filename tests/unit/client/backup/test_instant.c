@@ -203,7 +203,7 @@ static void a_member_that_has_moved_is_asked_at_its_new_address(void **state)
         if (has_new_address)
             next.members[0].id = stage.cluster.hosts[0].id;
         else
-            strcpy(next.members[0].address, stage.cluster.hosts[0].address);
+            memcpy(next.members[0].address, stage.cluster.hosts[0].address, sizeof next.members[0].address);
         uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
         config_encode(&next, encoded, sizeof encoded);
         stage_tell_link("012", next, LINK_FINALIZED);
@@ -297,15 +297,15 @@ static void a_fetch_that_fails_names_the_reason(void **state)
     (void)state;
     static const struct {
         enum reply_status status;
-        void (*on_watch)(unsigned host, struct reply *reply);
         enum areg_error error;
+        void (*on_watch)(unsigned host, struct reply *reply);
         const char *said;
     } cases[] = {
-        {REPLY_DELETED, NULL, AREG_EINVAL, "it was deleted"},
-        {REPLY_DENIED, NULL, AREG_EACCES, "access denied"},
-        {REPLY_UNSUPPORTED, NULL, AREG_EVERSION, "s1"},
-        {REPLY_OK, cut_page, AREG_EUNAVAIL, "s1 has sent malformed hints"},
-        {REPLY_OK, name_another_shard, AREG_EUNAVAIL, "s1 has sent malformed hints"},
+        {REPLY_DELETED, AREG_EINVAL, NULL, "it was deleted"},
+        {REPLY_DENIED, AREG_EACCES, NULL, "access denied"},
+        {REPLY_UNSUPPORTED, AREG_EVERSION, NULL, "s1"},
+        {REPLY_OK, AREG_EUNAVAIL, cut_page, "s1 has sent malformed hints"},
+        {REPLY_OK, AREG_EUNAVAIL, name_another_shard, "s1 has sent malformed hints"},
     };
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         open_stage();
@@ -381,7 +381,7 @@ static void what_changes_while_the_keys_are_read_is_read_again(void **state)
         const struct exported *exported = CONSISTENT(.prefix = i % 2 ? NULL : "k");
         assert_string_equal(exported->text, cases[i].file);
         assert_int_equal(stage.pause_count, i < 4);
-        assert_true(stage.pause_id == 0 && exported->spent_ns < 10 * MS && stage_key("ka")->stat_count <= 1);
+        assert_true(!stage.pausing_hosts && exported->spent_ns < 10 * MS && stage_key("ka")->stat_count <= 1);
         assert_int_equal(exported->report.pause_ms, i < 4);
         assert_int_equal(stage_key("other")->stat_count, 0);
     }
@@ -535,7 +535,7 @@ static struct {
 static void write_busily(struct stage_key *key)
 {
     static unsigned value;
-    const bool is_paused = stage.pause_id && stage.now_ns < stage.pause_end_ns && !writers.ignores_pauses;
+    const bool is_paused = stage.pausing_hosts && stage.now_ns < stage.pause_end_ns && !writers.ignores_pauses;
     if (is_paused)
         return;
     value++;
@@ -565,7 +565,7 @@ static void a_pause_lets_the_check_succeed_and_is_ended_at_once(void **state)
         open_busy(2, op_times_ms[i] * MS);
         const struct exported *exported = CONSISTENT(0);
         assert_true(slice_equal(record_of(exported, "a")->value, record_of(exported, "b")->value));
-        assert_true(stage.pause_count == 1 && stage.pause_id == 0);
+        assert_true(stage.pause_count == 1 && !stage.pausing_hosts);
         assert_int_equal(exported->report.pause_ms, 4 * op_times_ms[i] + 1);
         /* Slow checks are repeated without a pause until they no longer catch up. */
         assert_int_equal(stage_key("a")->stat_count, 2 + i);
@@ -589,12 +589,12 @@ static void without_an_instant_the_export_names_busy_keys_after_it_has_rested_be
     const struct exported *exported = CONSISTENT(0);
     assert_fails(exported, AREG_ESTALE, "keep changing; repeat the export near the hosts");
     assert_has(exported->report.detail, "keys such as d, b, c keep");
-    assert_true(stage.pause_count == 16 && stage.pause_id == 0 && exported->report.pause_ms == PAUSE_MS_MAX);
+    assert_true(stage.pause_count == 16 && !stage.pausing_hosts && exported->report.pause_ms == PAUSE_MS_MAX);
     open_busy(1, 30 * MS);
     writers.ignores_pauses = true;
     exported = CONSISTENT(0);
     assert_fails(exported, AREG_ESTALE, "keys such as a keep");
-    assert_in_range(exported->spent_ns, 16 * 500 * MS + 15 * SECOND, 16 * 700 * MS + 15 * 1500 * MS);
+    assert_in_range(exported->spent_ns, 16 * (500 * MS) + 15 * SECOND, 16 * (700 * MS) + 15 * (1500 * MS));
 }
 
 static void a_readers_key_pauses_nobody_and_needs_a_quiet_moment(void **state)

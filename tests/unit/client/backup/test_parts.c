@@ -54,9 +54,10 @@ static bool can_reveal(const struct export_record *record)
     if (!(record->flags & EXPORT_OBJECTS))
         return stage_reveal(pool, record->key, record->value, &plain);
     struct object_name name;
-    const bool can = name_decode(record->value, &name) == AREG_OK &&
-                     stage_reveal(pool, record->key, name.manifest.body, &plain) &&
-                     stage_reveal(pool, record->key, name.manifest.label, &plain) && slice_equal(plain, TEXT("label"));
+    const bool can =
+        name_decode(record->value, &name) == AREG_OK && stage_reveal(pool, record->key, name.manifest.body, &plain) &&
+        (!name.has_pieces || /* Only these have a label. */
+         (stage_reveal(pool, record->key, name.manifest.label, &plain) && slice_equal(plain, TEXT("label"))));
     name_fini(&name);
     return can;
 }
@@ -349,7 +350,7 @@ static void a_listing_of_the_snapshot_has_exactly_the_keys_of_its_prefix_after_a
         assert_int_equal(snapshot_find(&snapshot, long_key(i, &key))->tag.z, i + 1);
     for (unsigned i = 0; i < 18; i++) {
         const struct slice prefix = long_key(i % 6, &key);
-        const struct slice after = i < 6 ? (struct slice){0} : snapshot_key_slice(snapshot.keys[i * 16]);
+        const struct slice after = i < 6 ? (struct slice){0} : snapshot_key_slice(snapshot.keys[(size_t)i * 16]);
         size_t position = snapshot_seek(&snapshot, prefix, after);
         struct listed_key listed;
         for (size_t j = 0; j < COUNT; j++) {
