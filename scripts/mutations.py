@@ -16,7 +16,7 @@ STATEMENTS = {CursorKind.CALL_EXPR, CursorKind.BINARY_OPERATOR, CursorKind.COMPO
 NO_BEHAVIOUR = re.compile(r"(if \()?\(?(CHECK\w*|_Static_assert|(S3_)?PLANTED|SWITCHED_OFF)\((?!.*\|\|)|"
                           r"!((S3_)?PLANTED|SWITCHED_OFF)\(\w+\)$")
 # Without such a call memory leaks, which only the build with sanitizers notices.
-RELEASE = re.compile(r"(\w+_)?(free|unref|fini|destroy)\(")
+RELEASE = re.compile(r"(\w+_)?(free|unref|decref|fini|destroy)\(")
 
 
 @dataclasses.dataclass(frozen=True, order=True)
