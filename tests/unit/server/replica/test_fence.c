@@ -85,7 +85,7 @@ static struct request greeting(struct site *from, const struct site *to, struct 
     return beat.requests[0];
 }
 
-static struct reply hello_of(const struct site *site, const struct request *request)
+static struct reply reply_to_hello(const struct site *site, const struct request *request)
 {
     return (struct reply){
         .kind = MESSAGE_HELLO, .op = request->op, .hello.host = genesis[0].config.members[site - sites].id};
@@ -95,7 +95,7 @@ static void greet_as(struct site *from, struct site *to, enum role role)
 {
     struct contact *contact;
     const struct request request = greeting(from, to, &contact);
-    struct reply answer = hello_of(to, &request);
+    struct reply answer = reply_to_hello(to, &request);
     fence_answer(to->fence, now_ns, role, &request, &answer);
     if (role == ROLE_HOST)
         fence_hear(from->fence, now_ns, contact, &answer);
@@ -116,7 +116,7 @@ static void greet_older_release(struct site *from, const struct site *to)
 {
     struct contact *contact;
     const struct request request = greeting(from, to, &contact);
-    const struct reply answer = hello_of(to, &request);
+    const struct reply answer = reply_to_hello(to, &request);
     fence_hear(from->fence, now_ns, contact, &answer);
 }
 
@@ -193,7 +193,7 @@ static void the_reply_to_a_greeting_without_numbers_is_no_answer(void **state)
     pass(s1, FENCE_PATIENCE_NS);
     struct request earlier = greeting(s1, s3, &contact);
     earlier.op--;
-    const struct reply answer = hello_of(s3, &earlier);
+    const struct reply answer = reply_to_hello(s3, &earlier);
     fence_hear(s1->fence, now_ns, contact, &answer);
     assert_true(fence_lacks_quorum(s1->fence));
 }
@@ -336,7 +336,7 @@ static void a_host_asks_for_a_new_run_once_until_it_gets_a_reply(void **state)
     commit(s1, MESSAGE_PUT_DATA);
     greet_as(s1, s2, ROLE_HOST);
     const struct request question = greeting(s2, s1, &contact);
-    struct reply answer = hello_of(s1, &question);
+    struct reply answer = reply_to_hello(s1, &question);
     greet_as(s1, s2, ROLE_HOST);
     assert_false(contact->is_due);
     fence_answer(s1->fence, now_ns, ROLE_HOST, &question, &answer);
@@ -432,7 +432,7 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
     assert_int_equal(store_commit(txn), AREG_OK);
     restart(&trial);
     const struct request request = greeting(&trial, s2, &contact);
-    struct reply answer = hello_of(s2, &request);
+    struct reply answer = reply_to_hello(s2, &request);
     fence_answer(s2->fence, now_ns, ROLE_HOST, &request, &answer);
     greet(s2, s1);
     assert_int_equal(fence_state(s1->fence), FENCE_NONE);
