@@ -57,6 +57,7 @@ struct log_import {
     bool is_queue;             /* the cluster's head is that of a long queue */
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
+    bool follows_base;   /* the export before this one has this log, and was imported last */
     const char *refusal; /* why the log is skipped; NULL: it is not */
 };
 
@@ -288,6 +289,12 @@ static bool is_last_part(const struct inner_table *table, const struct inner_row
     return next == table->rows + table->count || next->inner.id != row->inner.id || next->inner.number == INNER_RECORD;
 }
 
+/* Whether an interrupted import of this file may have replaced or deleted the head, and left that head's parts. */
+static bool is_replaced(const struct log_import *log, bool is_equal)
+{
+    return log->follows_base && (log->wanted.has_value ? is_equal : log->access.error == AREG_ENOTFOUND);
+}
+
 /*
  * Judge the parts that only the cluster has. The file has no record of a deleted part if a compaction of its source has
  * dropped the tombstone. The tombstones of a former log with the same name are no obstacle.
@@ -307,7 +314,7 @@ static const char *judge_parts(struct log_import *log, bool is_equal)
             if (row->inner.number >= log_part_of(wanted->trimmed))
                 return has_later_parts;
             row->in_file = INNER_DELETED;
-        } else if (log->is_untouched) {
+        } else if (log->is_untouched || is_replaced(log, is_equal)) {
             row->in_file = INNER_DELETED;
         } else if (row->in_cluster == INNER_VALUE) {
             refusal = SKIP_ANOTHER;
@@ -516,6 +523,7 @@ static bool read_present(struct log_import *log, struct export_base base)
     log->is_queue = log->present.form == PART_DECODED && head_is_queue(log->backup, log->name, access);
     log->is_kept = log->importer->keeps_existing && log->present.has_value;
     log->is_untouched = log->present.has_value && head_is_base(log->present.value, base);
+    log->follows_base = base.is_known && log->importer->pool->follows_chain;
     return inner_table_list(log->backup, &log->table, log->name);
 }
 

@@ -41,17 +41,16 @@ static const struct import_case continued[] = {
      .earlier_head = "a1(y)"},
     {"L=a1(Y) L#a0=a0(x)! L#Y=y", "L#a0=- L#Y=- L=-", "L=- L#a0=- L#Y=-", .counts = "deleted=1", .chain = FOLLOWS,
      .earlier_head = "a1(Y)"},
+    /* A compaction of the source has also dropped the tombstones of its parts. */
+    {"L=a1(y) L#a0=a0(x)!", "L#=b0(z)", "L=b0(z) L#a0=-", "values=1", .chain = FOLLOWS, .earlier_head = "a1(y)"},
+    {"L=a1(y) L#a0=a0(x)!", "L#=-", "L=- L#a0=-", "deleted=1", .chain = FOLLOWS, .earlier_head = "a1(y)"},
     {"L=text L#a0=-", "L=other", "L=other L#a0=-", .counts = "values=1"},
 };
 
 static void a_log_is_created_or_continued(void **state)
 {
     (void)state;
-    static const struct import_case without_deletions[] = {
-        {"L=a1(y) L#a0=a0(x)!", "L#=b0(z)", "L=b0(z) L#a0=-", "values=1", .chain = FOLLOWS, .earlier_head = "a1(y)"},
-    };
     RUN_CASES(continued);
-    RUN_CASES(without_deletions);
 }
 
 static const struct import_case trimmed[] = {
@@ -170,6 +169,12 @@ static void a_log_is_never_set_back_and_never_mixed_with_another(void **state)
          .said = ANOTHER},
         {"L=b0(x)", "L=a0(xy)", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=- L#b0=b0(x)!", "L=a0(x)", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
+        {"L=a0(x) L#b0=b0(x)!", "L=a0(x)", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
+        {"L=a0(x) L#b0=b0(x)!", "L#=a0(x)", NULL, "skipped=1", AREG_ESTALE, ANOTHER, FORCE, FOLLOWS_OTHER,
+         .earlier_head = "b1(y)"},
+        {"L=a0(x) L#b0=b0(x)!", "L#=a0(xy)", NULL, "skipped=1", AREG_ESTALE, ANOTHER, .chain = FOLLOWS,
+         .earlier_head = "b1(y)"},
+        {"L=? L#b0=b0(x)!", "L#=-", NULL, "skipped=1", AREG_ESTALE, ANOTHER, .chain = FOLLOWS, .earlier_head = "b1(y)"},
         {"L=a0(x)", "L=text", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=a0(x)", "L=-", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"A=0 L=a0(x)", "A=1 L=text", "A=1 L=a0(x)", "values=1 skipped=1", AREG_ESTALE, .said = ANOTHER},
