@@ -80,8 +80,8 @@ static const char *select_from(const struct exported *file, struct selection_req
                     can_reveal(&record) ? "$" : "");
         stage_own_memory(was_own);
     }
-    if (!stage.backup.error)
-        assert_int_equal(selection_check_found(&selection, "FILE"), !stage.backup.error);
+    const bool is_found = !stage.backup.error && selection_check_found(&selection, "FILE");
+    assert_int_equal(is_found, !stage.backup.error);
     return stage.backup.error ? stage.backup.report.detail : text + (text[0] != 0);
 }
 
