@@ -408,7 +408,7 @@ enum areg_error pages_init(struct pages *pages, int file)
     struct stat status;
     *pages = (struct pages){.file = file};
     if (fstat(file, &status) != 0)
-        return pages_refuse(pages, "the file cannot be read: %s", strerror(errno));
+        return errno == ENOMEM ? AREG_ENOMEM : pages_refuse(pages, "the file cannot be read: %s", strerror(errno));
     if (status.st_size == 0)
         return pages_refuse(pages, "the file is empty");
     for (size_t i = 0; i < META_PAGE_COUNT; i++) {

@@ -243,8 +243,7 @@ static void any_call_of_a_replay_may_lack_memory(void **state)
         {"mdb_env_get_fd|ftruncate data.mdb|pread fragments*|aligned_alloc", AREG_OK, true},
         {"mdb_env_create|mdb_env_set_mapsize|mdb_env_open", AREG_OK, true}, /* with a smaller map */
         {"open directory|open lock|flock lock", AREG_EIO, false},
-        {"ftruncate lock|mdb_get", AREG_ENOMEM, true},
-        {"fstat data.mdb", AREG_ECORRUPT, true},
+        {"ftruncate lock|mdb_get|fstat data.mdb", AREG_ENOMEM, true},
         {"*", AREG_ENOMEM, false},
     };
     leave_two_generations();
@@ -406,7 +405,6 @@ static void any_call_of_a_transaction_may_fail(void **state)
     static const struct outcome outcomes[] = {
         {"fallocate *|fstat *|ftruncate *|mdb_env_get_fd", AREG_OK, true},
         {"fstatvfs *", AREG_EIO, false},
-        {"pread fragments", AREG_ECORRUPT, false},
         {"*", AREG_ENOMEM, false},
     };
     populate();
