@@ -113,7 +113,7 @@ bool machine_back_off(struct machine *machine, machine_then_fn *then)
     }
     /*
      * With holds, the members order the calls. The first try may lose to writes that were under way. After a second
-     * loss the call backs off, because the members may be too old to grant holds.
+     * loss the call backs off, because the holds have not helped: a member may refuse them.
      */
     if (starving_note_loss(machine, machine->try_ns) &&
         machine->starving.held_loss_count % HELD_TRY_COUNT + 1 < HELD_TRY_COUNT) {

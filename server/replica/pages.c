@@ -91,7 +91,7 @@ static enum areg_error list_all(struct key_listing *listing, bool *has_gap)
     }
 }
 
-/* Only these workers drop tombstones. Those of former releases would reject a page that shows confirmations. */
+/* Only these workers drop tombstones, so only their pages show confirmations. */
 static bool is_for_compaction(const struct list_keys *asked, const struct link *next)
 {
     struct config successor;

@@ -6,6 +6,7 @@
 #include "core/base/time_units.h"
 #include "core/cluster/copies.h"
 #include "core/cluster/map_pools.h"
+#include "core/level.h"
 #include "core/plant.h"
 #include "reconfig/placement/map_edit.h"
 
@@ -198,6 +199,8 @@ uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *clien
 
 enum member_state shard_moves_state(const struct host_id *id, uint64_t incarnation, const struct client_done *done)
 {
+    if (done->error == AREG_EVERSION)
+        return MEMBER_TOO_OLD;
     if (!host_id_equal(&done->hello.host, id) || done->fence == FENCE_WAITING)
         return MEMBER_DOWN;
     if (done->fence != FENCE_NONE)
@@ -271,6 +274,8 @@ static void wait_for_host(struct shard_moves *moves, unsigned position)
     if (state == MEMBER_DOWN)
         HOLD_UP(moves, "%s does not serve at %s: start it, or run: %s", id, address,
                 advise_on_loss(moves->map, position, advice));
+    else if (state == MEMBER_TOO_OLD)
+        HOLD_UP(moves, "%s " LEVEL_TOO_OLD_TEXT, id);
     else if (state == MEMBER_SILENT)
         HOLD_UP(moves, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s@%s", id, id, address);
     else if (state == MEMBER_FENCED)

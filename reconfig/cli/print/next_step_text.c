@@ -44,6 +44,16 @@ static void print_hosts(FILE *to, const char *before, const struct remedy *remed
     fputs(after, to);
 }
 
+static bool are_all_too_old(const struct cluster_view *view, const struct remedy *remedy)
+{
+    for (unsigned i = 0; i < remedy->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &remedy->hosts[i].id);
+        if (!host || !host->is_too_old)
+            return false;
+    }
+    return remedy->host_count > 0;
+}
+
 void newcomer_advice_print(FILE *to, const struct cluster_view *view, const struct newcomer_advice *advice)
 {
     if (advice->prepared.host_count > 0)
@@ -217,7 +227,7 @@ static void print_advice(FILE *to, const struct cluster_view *view, const struct
         print_hosts(to, "wait for", remedy, " to start; if that takes long, check that the hosts reach each other\n");
         break;
     case REMEDY_START_HOSTS:
-        print_hosts(to, "bring back", remedy, "\n");
+        print_hosts(to, are_all_too_old(view, remedy) ? "upgrade" : "bring back", remedy, "\n");
         if (remedy->meets_restored)
             fputs("  other members were restored: start a host only with its accepted copy, or empty\n", to);
         break;

@@ -3,6 +3,7 @@
 #include "client/dap/config.h"
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
+#include "core/level.h"
 #include "core/text/append.h"
 #include "reconfig/health/health.h"
 #include "reconfig/run/change/reach.h"
@@ -258,7 +259,9 @@ static bool lacks_quorum(const struct shard *shard, const struct host_asked *hos
     *stall = UNANSWERED;
     bool needs_status = false;
     for (const struct host_asked *host = hosts; host < hosts + host_count; host++) {
-        if (!host->is_up) {
+        if (host->is_too_old) {
+            stall_name(stall, &host->id, LEVEL_TOO_OLD_TEXT);
+        } else if (!host->is_up) {
             stall_name(stall, &host->id, host->denial ? denial_sentence(host->denial) : host->address);
         } else if (host->status.has_lost_data) {
             stall_name(stall, &host->id, host->status.is_fenced ? "fenced" : "its data is gone");

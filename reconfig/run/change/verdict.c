@@ -56,10 +56,6 @@ static struct run_verdict verdict_of_change(const struct run *run)
         verdict.outcome = "failed";
         verdict.consequence = "nothing was changed by this command; make a new plan";
         verdict.code = EXIT_CODE_CONFLICT;
-    } else if (run->error == AREG_EMAYBE && !run->plan) {
-        verdict.outcome = "unknown";
-        verdict.consequence = "start that host, or upgrade the others, and run \"areg-reconfig resume\" again";
-        verdict.code = EXIT_CODE_UNKNOWN_OUTCOME;
     } else if (run->is_decided || is_ours(run)) {
         verdict.outcome = "pending";
         verdict.consequence = what_is_pending(run);

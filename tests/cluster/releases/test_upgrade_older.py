@@ -160,6 +160,7 @@ class Older(upgrades.Upgrades):
 
             status = new.reconfig("status")
             self.assertEqual((status.returncode, advice_count(status.stdout + status.stderr)), (11, 1), status)
+            self.assertIn(b"next: upgrade s3", status.stdout)
             self.assertEqual([new.shard()[field] for field in ("health", "up", "tolerance_now")], ["at_risk", 2, 0])
             self.assertNotEqual(new.reconfig("ok-to-stop", "s1").returncode, 0)
             must(new.reconfig("ok-to-stop", "s3"))
@@ -583,6 +584,19 @@ class From020(WithMap, WithKeys, unittest.TestCase):
             self.assertTrue(must(new.areg("ls", "--pool", "orders", "--values", "bulk/")).stdout == BULK_LINES)
             application.check(self.old)
             self.assert_undamaged(cluster)
+
+    def test_a_change_of_the_map_waits_for_a_forgotten_old_host_and_names_it(self):
+        with self.old_application() as (cluster, application):
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+            cluster.stop("s5")
+            must(old.reconfig("pool", "set", "orders", "--code", "rs:5,2", "--no-wait", "--force"))
+            self.restart(cluster, harness.BIN_DIR, "s1", "s2", "s3", "s4")
+            self.restart(cluster, self.old, "s5")
+            harness.wait_until(lambda: re.search(rf"held up: s5 .*{ADVICE}", new.reconfig("progress").stdout.decode()),
+                               60, "the rebalancer names the old host")
+            self.restart(cluster, harness.BIN_DIR, "s5")
+            must(new.reconfig("resume"))
+            application.check(harness.BIN_DIR)
 
     def test_the_folders_of_the_old_init_start_a_cluster(self):
         with harness.Clients("upgrade-init") as new, contextlib.ExitStack() as stack:
