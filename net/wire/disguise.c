@@ -47,6 +47,15 @@ static void get_held(struct field_reader *reader, void *message)
 
 const struct body_codec disguised_held = {is_held, put_held, get_held};
 
+void disguise_old_map(const struct request *request, const struct host_id *host, uint64_t incarnation,
+                      struct reply *reply)
+{
+    if (reply->status != REPLY_OLD_MAP || request->knows_maps)
+        return;
+    reply->status = REPLY_VERSION;
+    reply->hello = hello_of(*host, incarnation);
+}
+
 /* ---------------------------------------------------------------- the fence */
 
 enum { OUTVOTED_NUMBER = 4 };

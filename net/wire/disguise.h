@@ -17,6 +17,13 @@ extern const struct body_codec disguised_status;
 extern const struct body_codec disguised_held;
 
 /**
+ * Releases before 0.2.0 would blame the host's id for OLD_MAP. They get VERSION, so that their admin upgrades. Other
+ * replies stay as they are.
+ */
+void disguise_old_map(const struct request *request, const struct host_id *host, uint64_t incarnation,
+                      struct reply *reply);
+
+/**
  * Release 0.2.0 knows `hello.is_outvoted` only as a further state of the fence, in the place of FENCE_NONE. With other
  * states, it needs the field `disguised_outvoted`.
  */

@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/os/clock.h"
+#include "net/wire/disguise.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -138,12 +139,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     }
     if (request->kind == MESSAGE_REGISTER && reply.status == REPLY_DENIED)
         troubles_note_other_incarnation(&host->troubles, attempt->now_ns, &request->registration);
-    if (reply.status == REPLY_OLD_MAP && !request->knows_maps) {
-        /* An older areg-reconfig would blame the host's id for this refusal. A version mismatch makes admins upgrade.
-         */
-        reply.status = REPLY_VERSION;
-        reply.hello = hello_of(host->id, host->incarnation);
-    }
+    disguise_old_map(request, &host->id, host->incarnation, &reply);
     attempt->stored_count += reply.status == REPLY_OK && is_value(request);
     answer(writer, job, &reply);
     return AREG_OK;

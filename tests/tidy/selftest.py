@@ -145,6 +145,7 @@ PLANTED = [
     ("releases", source("sim/a.c", "int a = level >= LEVEL_OWN;\n"), "do not compare levels"),
     ("releases", source("sim/a.c", "int a = AREG_VERSION_MINOR < minor;\n"), "do not compare levels"),
     ("releases", source("sim/a.c", "int a = !reply->hello.knows_maps;\n"), "only earlier releases"),
+    ("releases", source("sim/a.c", "int a = !request->knows_maps;\n"), "only net/wire/disguise.c"),
     ("releases", source("sim/a.c", "int a = vote.can_vote_empty == 0;\n"), "only earlier releases"),
     ("releases", source("sim/a.c", "int a = strverscmp(status.version, b);\n"), "names of releases"),
     ("releases", source("sim/a.c", 'int a = begins_with(b, "0.1.");\n'), "names of releases"),

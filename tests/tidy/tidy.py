@@ -255,6 +255,7 @@ RELEASE_FILES = [
     r"core/level\.h|net/link/host_release\.c",  # the table of levels, and the test for hosts without a level
     r"net/wire/.*",  # the disguises
     r"server/store/.*|client/backup/format\.c",  # stored formats
+    r"server/dap/config\.c",  # refuses the proposals of clients that know no map
     r"reconfig/cli/print/health_text\.c",  # only lists the hosts that are not yet upgraded
     r"lab/load/load_clock\.c",  # runs with the library of any release
 ]
@@ -266,6 +267,7 @@ RELEASE_SIGNS = [
     (rf"{COMPARES}\s*{RELEASE_CONSTANT}|{RELEASE_CONSTANT}\s*{COMPARES}", "do not compare levels or versions"),
     (r"(?:\bhello(?:\.|->)(?:knows_\w+|version_m(?:in|ax))|(?:\.|->)can_vote_empty)\b(?!\s*=[^=])",
      "only earlier releases read this field"),
+    (r"\brequest(?:\.|->)knows_\w+\b(?!\s*=[^=])", "only net/wire/disguise.c answers earlier releases otherwise"),
     (r"\b(?:str\w*cmp|memcmp|strstr|\w*begins_with|equals)\([^;{]*?(?:\b|_)(?:version|RELEASE|release)\b",
      "do not compare the names of releases"),
 ]
