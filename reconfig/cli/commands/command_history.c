@@ -44,34 +44,34 @@ static void print_listing(const struct shard_history *listing, unsigned last)
     }
 }
 
-static void print_history(const struct admin *admin, const struct past *past, struct shard_history *first,
+static void print_history(const struct admin *admin, const struct earlier_configs *earlier, struct shard_history *first,
                           struct shard_history *other)
 {
     unsigned next;
-    for (unsigned i = 0; i < past->shards->count; i = next) {
+    for (unsigned i = 0; i < earlier->shards->count; i = next) {
         next = i + 1;
-        if (!past->shards->at[i].is_selected)
+        if (!earlier->shards->at[i].is_selected)
             continue;
-        shard_history_list(admin, past, i, first);
-        for (; next < past->shards->count; next++) {
-            shard_history_list(admin, past, next, other);
+        shard_history_list(admin, earlier, i, first);
+        for (; next < earlier->shards->count; next++) {
+            shard_history_list(admin, earlier, next, other);
             if (!read_the_same(first, other))
                 break;
         }
-        print_listing(first, past->shards->at[next - 1].shard);
+        print_listing(first, earlier->shards->at[next - 1].shard);
     }
 }
 
 static void print_history_json(const struct admin *admin, struct cluster_history *history)
 {
-    const struct past *past = &history->past;
+    const struct earlier_configs *earlier = &history->earlier;
     struct shard_history *listing = &history->lists[0];
     struct json_writer json = json_begin_document(stdout);
     json_begin_array(&json, "configs");
-    for (unsigned i = 0; i < past->shards->count; i++) {
-        if (!past->shards->at[i].is_selected || past->shards->at[i].shard == MAP_SHARD)
+    for (unsigned i = 0; i < earlier->shards->count; i++) {
+        if (!earlier->shards->at[i].is_selected || earlier->shards->at[i].shard == MAP_SHARD)
             continue;
-        shard_history_list(admin, past, i, listing);
+        shard_history_list(admin, earlier, i, listing);
         for (unsigned j = 0; j < listing->count; j++) {
             json_begin_object(&json, NULL);
             json_uint(&json, "shard", listing->shard->shard);
@@ -94,7 +94,7 @@ static enum exit_code show(const struct admin *admin, struct cluster_history *hi
 {
     const struct call *call = admin->call;
     if (!call->flags.json && history->has_configs)
-        print_history(admin, &history->past, &history->lists[0], &history->lists[1]);
+        print_history(admin, &history->earlier, &history->lists[0], &history->lists[1]);
     fflush(stdout);
     const enum exit_code code = cluster_history_read_maps(admin, history);
     if (call->flags.json)

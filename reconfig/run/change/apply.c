@@ -54,11 +54,11 @@ static enum exit_code propose(const struct apply *apply, const struct shards *sh
 {
     if (!apply->is_undo)
         return proposal_make(apply->admin, shards, &apply->change, proposal);
-    struct past past;
-    enum exit_code code = past_gather(&past, apply->admin, shards);
+    struct earlier_configs earlier;
+    enum exit_code code = earlier_configs_gather(&earlier, apply->admin, shards);
     if (!code)
-        code = proposal_undo(apply->admin, &past, apply->flags->is_forced, proposal);
-    past_fini(&past);
+        code = proposal_undo(apply->admin, &earlier, apply->flags->is_forced, proposal);
+    earlier_configs_fini(&earlier);
     return code;
 }
 

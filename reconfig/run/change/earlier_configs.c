@@ -16,55 +16,55 @@ static struct slice describe(struct config config)
     return slice_copy(slice_borrow(encoded, config_encode(&config, encoded, sizeof encoded)));
 }
 
-static bool is_whole(const struct shard_past *past)
+static bool is_whole(const struct shard_chain *earlier)
 {
-    return past->trail.index == 0 || past->count == HISTORY_COUNT_MAX;
+    return earlier->trail.index == 0 || earlier->count == HISTORY_COUNT_MAX;
 }
 
 /* Append the entry if it is the one that comes next. Its descriptor must be counted. */
-static bool extend(struct shard_past *past, struct history_entry entry)
+static bool extend(struct shard_chain *earlier, struct history_entry entry)
 {
-    if (is_whole(past) || !history_trail_follow(&past->trail, entry))
+    if (is_whole(earlier) || !history_trail_follow(&earlier->trail, entry))
         return false;
-    past->chain[past->count++] = slice_ref(entry.descriptor);
+    earlier->chain[earlier->count++] = slice_ref(entry.descriptor);
     return true;
 }
 
-static void extend_from_cache(struct shard_past *past)
+static void extend_from_cache(struct shard_chain *earlier)
 {
     for (bool has_grown = true; has_grown;) {
         has_grown = false;
-        for (unsigned i = past->cached_count; i-- > 0;)
-            has_grown |= extend(past, past->cached[i]);
+        for (unsigned i = earlier->cached_count; i-- > 0;)
+            has_grown |= extend(earlier, earlier->cached[i]);
     }
 }
 
 struct cache_visit {
-    struct past *past;
+    struct earlier_configs *earlier;
     bool has_memory;
 };
 
 static bool add_cached(const struct config *config, void *arg)
 {
     struct cache_visit *visit = arg;
-    const struct shards *shards = visit->past->shards;
+    const struct shards *shards = visit->earlier->shards;
     const struct shard *shard = shards_find(shards, config->shard);
     if (!shard || !shard->is_selected)
         return true;
-    struct shard_past *past = &visit->past->at[shard - shards->at];
-    struct history_entry *more = realloc(past->cached, (past->cached_count + 1) * sizeof *more);
+    struct shard_chain *earlier = &visit->earlier->at[shard - shards->at];
+    struct history_entry *more = realloc(earlier->cached, (earlier->cached_count + 1) * sizeof *more);
     if (more) {
-        past->cached = more;
-        more[past->cached_count] = (struct history_entry){config->index, describe(*config)};
+        earlier->cached = more;
+        more[earlier->cached_count] = (struct history_entry){config->index, describe(*config)};
     }
-    visit->has_memory = more && more[past->cached_count++].descriptor.owner;
+    visit->has_memory = more && more[earlier->cached_count++].descriptor.owner;
     return visit->has_memory;
 }
 
-bool past_init(struct past *past, const struct admin *admin, const struct shards *shards)
+bool earlier_configs_init(struct earlier_configs *earlier, const struct admin *admin, const struct shards *shards)
 {
-    *past = (struct past){.shards = shards, .at = calloc(shards->count, sizeof *past->at)};
-    struct cache_visit visit = {.past = past, .has_memory = past->at != NULL};
+    *earlier = (struct earlier_configs){.shards = shards, .at = calloc(shards->count, sizeof *earlier->at)};
+    struct cache_visit visit = {.earlier = earlier, .has_memory = earlier->at != NULL};
     if (visit.has_memory)
         admin->console->each_cached_config(admin, add_cached, &visit);
     for (unsigned i = 0; i < shards->count && visit.has_memory; i++) {
@@ -73,36 +73,36 @@ bool past_init(struct past *past, const struct admin *admin, const struct shards
             continue;
         struct slice descriptor = describe(*current);
         visit.has_memory = descriptor.owner != NULL;
-        past->at[i].trail = (struct history_trail){current->cluster, current->shard, current->index, current->id};
-        extend(&past->at[i], (struct history_entry){current->index, descriptor});
-        extend_from_cache(&past->at[i]);
+        earlier->at[i].trail = (struct history_trail){current->cluster, current->shard, current->index, current->id};
+        extend(&earlier->at[i], (struct history_entry){current->index, descriptor});
+        extend_from_cache(&earlier->at[i]);
         slice_unref(&descriptor);
     }
     if (!visit.has_memory)
-        past_fini(past);
+        earlier_configs_fini(earlier);
     return visit.has_memory;
 }
 
-void past_fini(struct past *past)
+void earlier_configs_fini(struct earlier_configs *earlier)
 {
-    for (unsigned i = 0; past->at && i < past->shards->count; i++) {
-        struct shard_past *shard = &past->at[i];
+    for (unsigned i = 0; earlier->at && i < earlier->shards->count; i++) {
+        struct shard_chain *shard = &earlier->at[i];
         for (unsigned j = 0; j < shard->count; j++)
             slice_unref(&shard->chain[j]);
         for (unsigned j = 0; j < shard->cached_count; j++)
             slice_unref(&shard->cached[j].descriptor);
         free(shard->cached);
     }
-    free(past->at);
-    *past = (struct past){0};
+    free(earlier->at);
+    *earlier = (struct earlier_configs){0};
 }
 
 enum wanted_change { ANY_BY_ADMIN, OF_CODE };
 
-static bool find_change(const struct past *past, const struct admin *admin, const struct shard *shard,
+static bool find_change(const struct earlier_configs *earlier, const struct admin *admin, const struct shard *shard,
                         enum wanted_change wanted, struct config *made, struct config *before)
 {
-    const struct shard_past *known = &past->at[shards_position(past->shards, shard->shard)];
+    const struct shard_chain *known = &earlier->at[shards_position(earlier->shards, shard->shard)];
     *made = shard->current;
     for (unsigned age = 1; made->index > 0; age++) {
         const bool is_genesis = shard_is_genesis(shard->shard);
@@ -118,17 +118,17 @@ static bool find_change(const struct past *past, const struct admin *admin, cons
     return false;
 }
 
-bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
-                      struct config *made, struct config *before)
+bool earlier_configs_last_change(const struct earlier_configs *earlier, const struct admin *admin,
+                                 const struct shard *shard, struct config *made, struct config *before)
 {
-    return find_change(past, admin, shard, ANY_BY_ADMIN, made, before);
+    return find_change(earlier, admin, shard, ANY_BY_ADMIN, made, before);
 }
 
-bool past_last_recode(const struct past *past, const struct admin *admin, const struct shard *shard,
-                      struct config *made)
+bool earlier_configs_last_recode(const struct earlier_configs *earlier, const struct admin *admin,
+                                 const struct shard *shard, struct config *made)
 {
     struct config before;
-    return find_change(past, admin, shard, OF_CODE, made, &before);
+    return find_change(earlier, admin, shard, OF_CODE, made, &before);
 }
 
 /* ---------------------------------------------------------------- asking hosts what they have */
@@ -147,7 +147,7 @@ struct holdings {
 };
 
 struct search {
-    struct past *past;
+    struct earlier_configs *earlier;
     bool is_handover;
     struct direct direct;                             /* the context of each request is its holding */
     const struct host_asked *hosts[DEALER_COUNT_MAX]; /* as numbered by `direct` */
@@ -170,13 +170,13 @@ static enum areg_error search_open(struct search *search, const struct admin *ad
             direct_add_host(&search->direct, hosts[i].address, DIRECT_BULK);
             search->hosts[count++] = &hosts[i];
         }
-    search->holdings = calloc(search->past->shards->count, sizeof *search->holdings);
+    search->holdings = calloc(search->earlier->shards->count, sizeof *search->holdings);
     return search->holdings ? AREG_OK : AREG_ENOMEM;
 }
 
 static void search_close(struct search *search)
 {
-    for (unsigned i = 0; search->holdings && i < search->past->shards->count; i++)
+    for (unsigned i = 0; search->holdings && i < search->earlier->shards->count; i++)
         free(search->holdings[i].at);
     free(search->holdings);
     direct_fini(&search->direct);
@@ -185,7 +185,7 @@ static void search_close(struct search *search)
 /* Queue a request for their lists to the members of the shard's current configuration, and of `next` unless NULL. */
 static enum areg_error ask_members(struct search *search, const struct shard *shard, const struct config *next)
 {
-    struct holdings *holdings = &search->holdings[shard - search->past->shards->at];
+    struct holdings *holdings = &search->holdings[shard - search->earlier->shards->at];
     const struct request request = {.kind = MESSAGE_READ_HISTORY, .shard = shard->shard};
     holdings->at = calloc((size_t)shard->current.member_count + (next ? next->member_count : 0), sizeof *holdings->at);
     if (!holdings->at)
@@ -207,7 +207,7 @@ static bool is_granted(const struct direct_request *query)
 
 static void hear_list(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    const uint32_t current_index = shards_find(search->past->shards, query->request.shard)->current.index;
+    const uint32_t current_index = shards_find(search->earlier->shards, query->request.shard)->current.index;
     struct holding *holding = query->context;
     for (unsigned i = 0; i < page->count; i++) {
         const uint32_t index = page->entries[i].index;
@@ -227,10 +227,10 @@ static struct holding *find_source(const struct holdings *holdings, unsigned age
     return NULL;
 }
 
-static bool is_cached(const struct shard_past *past, uint32_t index)
+static bool is_cached(const struct shard_chain *earlier, uint32_t index)
 {
-    for (unsigned i = 0; i < past->cached_count; i++)
-        if (past->cached[i].index == index)
+    for (unsigned i = 0; i < earlier->cached_count; i++)
+        if (earlier->cached[i].index == index)
             return true;
     return false;
 }
@@ -241,11 +241,11 @@ static bool is_lacked(const struct holding *holding, unsigned age)
 }
 
 /* Whether the chain can be continued to a configuration that an heir lacks. */
-static bool leads_to_lacked(const struct shard_past *past, const struct holdings *holdings)
+static bool leads_to_lacked(const struct shard_chain *earlier, const struct holdings *holdings)
 {
-    uint32_t index = past->trail.index;
-    for (unsigned age = past->count; age < HISTORY_COUNT_MAX && index > 0; age++, index--) {
-        if (!find_source(holdings, age) && !is_cached(past, index))
+    uint32_t index = earlier->trail.index;
+    for (unsigned age = earlier->count; age < HISTORY_COUNT_MAX && index > 0; age++, index--) {
+        if (!find_source(holdings, age) && !is_cached(earlier, index))
             return false;
         for (unsigned i = 0; i < holdings->count; i++)
             if (is_lacked(&holdings->at[i], age))
@@ -257,30 +257,30 @@ static bool leads_to_lacked(const struct shard_past *past, const struct holdings
 /* Queue a request for the next part of the shard's chain, if that is needed, and a host has it. */
 static void ask_for_more(struct search *search, unsigned position)
 {
-    const uint32_t shard = search->past->shards->at[position].shard;
-    const struct shard_past *past = &search->past->at[position];
+    const uint32_t shard = search->earlier->shards->at[position].shard;
+    const struct shard_chain *earlier = &search->earlier->at[position];
     const struct holdings *holdings = &search->holdings[position];
-    struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
-    if (!source || (search->is_handover && !leads_to_lacked(past, holdings)))
+    struct holding *source = is_whole(earlier) ? NULL : find_source(holdings, earlier->count);
+    if (!source || (search->is_handover && !leads_to_lacked(earlier, holdings)))
         return;
     const struct request request = {
-        .kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = past->trail.index};
+        .kind = MESSAGE_READ_HISTORY, .shard = shard, .read_history.index_max = earlier->trail.index};
     direct_add(&search->direct, source->host, &request, source);
 }
 
 static void hear_descriptors(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    struct shard_past *past = &search->past->at[shards_position(search->past->shards, query->request.shard)];
+    struct shard_chain *earlier = &search->earlier->at[shards_position(search->earlier->shards, query->request.shard)];
     struct holding *holding = query->context;
-    const unsigned age = past->count;
+    const unsigned age = earlier->count;
     for (unsigned i = 0; i < page->count; i++) {
         struct history_entry entry = page->entries[i];
         entry.descriptor.owner = query->reply.payload.owner;
-        extend(past, entry);
+        extend(earlier, entry);
     }
-    if (past->count == age)
+    if (earlier->count == age)
         holding->has[age] = false; /* It has sent something else than it listed. */
-    extend_from_cache(past);
+    extend_from_cache(earlier);
 }
 
 /* Run the queued requests for lists, then read descriptors. Each round extends a chain or rules out a source. */
@@ -301,34 +301,34 @@ static enum areg_error read_chains(struct search *search)
                 hear_descriptors(search, query, &page);
         }
         direct_clear(direct);
-        for (unsigned i = 0; i < search->past->shards->count; i++)
+        for (unsigned i = 0; i < search->earlier->shards->count; i++)
             ask_for_more(search, i);
     }
     return error;
 }
 
-static enum areg_error gather(struct past *past, const struct admin *admin)
+static enum areg_error gather(struct earlier_configs *earlier, const struct admin *admin)
 {
     struct host_asked *hosts;
     unsigned host_count;
     bool is_needed = false;
-    for (unsigned i = 0; i < past->shards->count; i++)
-        is_needed |= !is_whole(&past->at[i]);
+    for (unsigned i = 0; i < earlier->shards->count; i++)
+        is_needed |= !is_whole(&earlier->at[i]);
     if (!is_needed)
         return AREG_OK;
-    if (!shards_list_hosts(past->shards, &hosts, &host_count))
+    if (!shards_list_hosts(earlier->shards, &hosts, &host_count))
         return AREG_ENOMEM;
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_USUAL;
     }
-    struct search search = {.past = past, .direct.port = admin->inquiry->port};
+    struct search search = {.earlier = earlier, .direct.port = admin->inquiry->port};
     enum areg_error error = hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry));
     if (!error)
         error = search_open(&search, admin, hosts, host_count);
-    const struct shards *shards = past->shards;
+    const struct shards *shards = earlier->shards;
     for (const struct shard *shard = shards->at; !error && shard < shards->at + shards->count; shard++)
-        if (!is_whole(&past->at[shard - shards->at]))
+        if (!is_whole(&earlier->at[shard - shards->at]))
             error = ask_members(&search, shard, shard->has_pending ? &shard->pending : NULL);
     if (!error)
         error = read_chains(&search);
@@ -337,9 +337,10 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
     return error;
 }
 
-enum exit_code past_gather(struct past *past, const struct admin *admin, const struct shards *shards)
+enum exit_code earlier_configs_gather(struct earlier_configs *earlier, const struct admin *admin,
+                                      const struct shards *shards)
 {
-    const enum areg_error error = past_init(past, admin, shards) ? gather(past, admin) : AREG_ENOMEM;
+    const enum areg_error error = earlier_configs_init(earlier, admin, shards) ? gather(earlier, admin) : AREG_ENOMEM;
     return error ? admin_fail_with(admin, exit_code_of(error), "cannot read the history: %s", error_sentence(error))
                  : EXIT_CODE_OK;
 }
@@ -347,21 +348,21 @@ enum exit_code past_gather(struct past *past, const struct admin *admin, const s
 /* ---------------------------------------------------------------- handing over */
 
 /* Encode the chain from `*age` on, as far as it fits a page, and advance `*age`. No payload: out of memory. */
-static struct request make_page(const struct shard_past *past, const struct config *current, unsigned *age)
+static struct request make_page(const struct shard_chain *earlier, const struct config *current, unsigned *age)
 {
     struct request request = {.kind = MESSAGE_WRITE_HISTORY, .shard = current->shard};
     const unsigned first = *age;
     size_t page_bytes = 0;
-    digest_of(past->chain[first], request.config.bytes);
-    while (*age < past->count &&
-           page_bytes + HISTORY_ENTRY_HEAD_BYTES + past->chain[*age].bytes <= HISTORY_PAGE_BYTES_MAX)
-        page_bytes += HISTORY_ENTRY_HEAD_BYTES + past->chain[(*age)++].bytes;
+    digest_of(earlier->chain[first], request.config.bytes);
+    while (*age < earlier->count &&
+           page_bytes + HISTORY_ENTRY_HEAD_BYTES + earlier->chain[*age].bytes <= HISTORY_PAGE_BYTES_MAX)
+        page_bytes += HISTORY_ENTRY_HEAD_BYTES + earlier->chain[(*age)++].bytes;
     struct buffer *room = buffer_create(page_bytes);
     if (!room)
         return request;
     struct bytes_writer writer = bytes_writer_on(buffer_at(room), page_bytes);
     for (unsigned i = first; i < *age; i++)
-        history_entry_put(&writer, (struct history_entry){current->index - i, past->chain[i]});
+        history_entry_put(&writer, (struct history_entry){current->index - i, earlier->chain[i]});
     request.payload = slice_of(room, 0, page_bytes);
     return request;
 }
@@ -376,12 +377,12 @@ static bool lacks_any(const struct holding *holding, unsigned age, unsigned end)
 /* Queue each page of the shard's chain for the heirs that lack a part of it. */
 static enum areg_error offer_pages(struct search *search, unsigned position)
 {
-    const struct shard_past *past = &search->past->at[position];
+    const struct shard_chain *earlier = &search->earlier->at[position];
     const struct holdings *holdings = &search->holdings[position];
     bool has_memory = true;
-    for (unsigned age = 0; age < past->count && has_memory;) {
+    for (unsigned age = 0; age < earlier->count && has_memory;) {
         const unsigned first = age;
-        struct request request = make_page(past, &search->past->shards->at[position].current, &age);
+        struct request request = make_page(earlier, &search->earlier->shards->at[position].current, &age);
         has_memory = request.payload.owner != NULL;
         for (unsigned i = 0; i < holdings->count && has_memory; i++)
             if (lacks_any(&holdings->at[i], first, age))
@@ -394,7 +395,7 @@ static enum areg_error offer_pages(struct search *search, unsigned position)
 static void mention_failures(const struct search *search, const struct admin *admin)
 {
     bool has_failed[DEALER_COUNT_MAX] = {0};
-    for (unsigned i = 0; i < search->past->shards->count; i++)
+    for (unsigned i = 0; i < search->earlier->shards->count; i++)
         for (unsigned j = 0; j < search->holdings[i].count; j++) {
             const struct holding *holding = &search->holdings[i].at[j];
             has_failed[holding->host] |= holding->is_heir && holding->is_silent;
@@ -409,15 +410,15 @@ static void mention_failures(const struct search *search, const struct admin *ad
                       search->hosts[i]->id.text);
 }
 
-void past_hand_over(const struct admin *admin, const struct shards *shards, const struct config *const *next,
-                    unsigned next_count, const struct host_asked *hosts, unsigned host_count)
+void earlier_configs_hand_over(const struct admin *admin, const struct shards *shards, const struct config *const *next,
+                               unsigned next_count, const struct host_asked *hosts, unsigned host_count)
 {
-    struct past past;
-    struct search search = {.past = &past, .is_handover = true, .direct.port = admin->inquiry->port};
+    struct earlier_configs earlier;
+    struct search search = {.earlier = &earlier, .is_handover = true, .direct.port = admin->inquiry->port};
     enum areg_error error =
-        past_init(&past, admin, shards) ? search_open(&search, admin, hosts, host_count) : AREG_ENOMEM;
+        earlier_configs_init(&earlier, admin, shards) ? search_open(&search, admin, hosts, host_count) : AREG_ENOMEM;
     for (unsigned i = 0; i < next_count && !error; i++)
-        if (past.at[shards_position(shards, next[i]->shard)].count > 0)
+        if (earlier.at[shards_position(shards, next[i]->shard)].count > 0)
             error = ask_members(&search, shards_find(shards, next[i]->shard), next[i]);
     if (!error)
         error = read_chains(&search);
@@ -431,5 +432,5 @@ void past_hand_over(const struct admin *admin, const struct shards *shards, cons
     else
         mention_failures(&search, admin);
     search_close(&search);
-    past_fini(&past);
+    earlier_configs_fini(&earlier);
 }

@@ -191,10 +191,10 @@ static void plan_return(struct plan *plan, const struct config *before)
     plan_settle(plan);
 }
 
-enum exit_code proposal_undo(const struct admin *admin, const struct past *past, bool is_forced,
+enum exit_code proposal_undo(const struct admin *admin, const struct earlier_configs *earlier, bool is_forced,
                              struct proposal *proposal)
 {
-    const struct shards *shards = past->shards;
+    const struct shards *shards = earlier->shards;
     *proposal = (struct proposal){.is_forced = is_forced};
     const enum exit_code code = begin(admin, shards, proposal);
     if (code)
@@ -205,7 +205,7 @@ enum exit_code proposal_undo(const struct admin *admin, const struct past *past,
     struct config before;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
         if (shard->is_selected) {
-            past_last_change(past, admin, shard, &made, &before);
+            earlier_configs_last_change(earlier, admin, shard, &made, &before);
             last_ns = u64_max(last_ns, made.time_ns);
         }
     for (unsigned i = 0; i < shards->count; i++) {
@@ -213,7 +213,7 @@ enum exit_code proposal_undo(const struct admin *admin, const struct past *past,
         struct plan *plan = &proposal->plans[proposal->plan_count];
         if (!shard->is_selected)
             continue;
-        const bool is_known = past_last_change(past, admin, shard, &made, &before);
+        const bool is_known = earlier_configs_last_change(earlier, admin, shard, &made, &before);
         if (made.index == 0 || made.time_ns != last_ns)
             continue;
         if (!is_known)
@@ -598,7 +598,7 @@ void proposal_hand_over_history(const struct admin *admin, const struct shards *
     const struct config *next[MAP_SHARD_COUNT_MAX + 1];
     for (unsigned i = 0; i < proposal->plan_count; i++)
         next[i] = &proposal->plans[i].wanted;
-    past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
+    earlier_configs_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
 }
 
 struct voters proposal_discarded(const struct shards *shards, const struct proposal *proposal, const struct plan *plan)

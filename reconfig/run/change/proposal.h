@@ -35,7 +35,7 @@ struct proposal {
 enum exit_code proposal_make(const struct admin *admin, const struct shards *shards, const struct change *change,
                              struct proposal *proposal) MUST_USE;
 /** Plan the reversal of the last change of the selected shards. */
-enum exit_code proposal_undo(const struct admin *admin, const struct past *past, bool is_forced,
+enum exit_code proposal_undo(const struct admin *admin, const struct earlier_configs *earlier, bool is_forced,
                              struct proposal *proposal) MUST_USE;
 /** Plan the selected shards that are not as `after` wants them. `before` is the map that it was made from. */
 enum exit_code proposal_of_map(const struct admin *admin, const struct shards *shards, const struct map *before,
@@ -81,7 +81,7 @@ void problems_check_releases(struct problems *problems, const struct host_asked 
 /** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */
 enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,
                               struct problems *problems) MUST_USE;
-/** past_hand_over() for a proposal that has been checked. */
+/** earlier_configs_hand_over() for a proposal that has been checked. */
 void proposal_hand_over_history(const struct admin *admin, const struct shards *shards,
                                 const struct proposal *proposal);
 

@@ -92,7 +92,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
         sum += shard_share(&shards->at[i], hosts, host_count).register_count;
         next[next_count++] = &shards->at[i].pending;
     }
-    past_hand_over(admin, shards, next, next_count, hosts, host_count);
+    earlier_configs_hand_over(admin, shards, next, next_count, hosts, host_count);
     hosts_free(hosts, host_count);
     return sum;
 }

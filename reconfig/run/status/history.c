@@ -19,18 +19,18 @@ static int compare_configs(const void *a, const void *b)
 
 /* Records of this machine stand in where the chain does not reach: before its end, and after a configuration that may
  * be outdated. Elsewhere they repeat it, or stem from an earlier cluster with the same file. */
-static bool fills_gap(const struct shard *shard, const struct shard_past *past, const struct config *cached)
+static bool fills_gap(const struct shard *shard, const struct shard_chain *earlier, const struct config *cached)
 {
     const bool is_later = !shard->has_current || cached->index > shard->current.index;
     return is_later ? shard->error != AREG_OK
-                    : cached->index < past->trail.index || config_id_equal(cached->id, past->trail.id);
+                    : cached->index < earlier->trail.index || config_id_equal(cached->id, earlier->trail.id);
 }
 
-void shard_history_list(const struct admin *admin, const struct past *all, unsigned index,
+void shard_history_list(const struct admin *admin, const struct earlier_configs *all, unsigned index,
                         struct shard_history *listing)
 {
     const struct shard *shard = listing->shard = &all->shards->at[index];
-    const struct shard_past *past = &all->at[index];
+    const struct shard_chain *earlier = &all->at[index];
     struct config *at = listing->at;
     unsigned count = 0;
     if (shard_is_genesis(shard->shard))
@@ -39,10 +39,11 @@ void shard_history_list(const struct admin *admin, const struct past *all, unsig
         at[count++] = shard->current;
     if (shard->has_pending)
         at[count++] = shard->pending;
-    for (unsigned i = 0; i < past->count; i++)
-        count += config_decode(past->chain[i], &at[count]) == AREG_OK;
-    for (unsigned i = 0; i < past->cached_count; i++)
-        count += config_decode(past->cached[i].descriptor, &at[count]) == AREG_OK && fills_gap(shard, past, &at[count]);
+    for (unsigned i = 0; i < earlier->count; i++)
+        count += config_decode(earlier->chain[i], &at[count]) == AREG_OK;
+    for (unsigned i = 0; i < earlier->cached_count; i++)
+        count += config_decode(earlier->cached[i].descriptor, &at[count]) == AREG_OK &&
+                 fills_gap(shard, earlier, &at[count]);
     qsort(at, count, sizeof *at, compare_configs);
     listing->count = count > 0;
     for (unsigned i = 1; i < count; i++)
@@ -70,13 +71,13 @@ uint32_t shard_history_gap(const struct shard_history *listing, unsigned positio
 
 static enum exit_code read_configs(const struct admin *admin, struct cluster_history *history)
 {
-    const struct past *past = &history->past;
-    const enum exit_code code = past_gather(&history->past, admin, &history->shards);
+    const struct earlier_configs *earlier = &history->earlier;
+    const enum exit_code code = earlier_configs_gather(&history->earlier, admin, &history->shards);
     if (code)
         return code;
     size_t count_max = 0;
     for (unsigned i = 0; i < history->shards.count; i++)
-        count_max = u64_max(count_max, (size_t)past->at[i].count + past->at[i].cached_count);
+        count_max = u64_max(count_max, (size_t)earlier->at[i].count + earlier->at[i].cached_count);
     const size_t room = count_max + 2; /* with c0, and one pending */
     history->lists[0].at = calloc(room, sizeof *history->lists[0].at);
     history->lists[1].at = calloc(room, sizeof *history->lists[1].at);
@@ -113,6 +114,6 @@ void cluster_history_fini(struct cluster_history *history)
     settings_history_fini(&history->settings);
     free(history->lists[0].at);
     free(history->lists[1].at);
-    past_fini(&history->past);
+    earlier_configs_fini(&history->earlier);
     shards_fini(&history->shards);
 }

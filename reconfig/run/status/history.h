@@ -16,7 +16,7 @@ struct shard_history {
 struct cluster_history {
     struct shards shards;
     bool has_configs;
-    struct past past;
+    struct earlier_configs earlier;
     /* Configurations are large, so only two shards are decoded at a time, by shard_history_list(). */
     struct shard_history lists[2];
     bool has_map;
@@ -38,7 +38,7 @@ enum exit_code cluster_history_read_maps(const struct admin *admin, struct clust
 void cluster_history_fini(struct cluster_history *history);
 
 /** Decode the shard at this position into one of `lists`. */
-void shard_history_list(const struct admin *admin, const struct past *all, unsigned index,
+void shard_history_list(const struct admin *admin, const struct earlier_configs *all, unsigned index,
                         struct shard_history *listing);
 /** "pending", "current" or "over". */
 const char *shard_history_state(const struct shard_history *listing, unsigned position);

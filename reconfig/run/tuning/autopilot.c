@@ -49,14 +49,14 @@ static bool is_by_autopilot(const struct config *config)
  * A history that is cut short may hide the change, and then its oldest configuration stands in. That one moves on with
  * each compaction, so after the start it counts only if its code is new.
  */
-static bool find_recode(const struct autopilot_run *it, const struct past *past, const struct shard *shard,
-                        struct config *made)
+static bool find_recode(const struct autopilot_run *it, const struct earlier_configs *earlier,
+                        const struct shard *shard, struct config *made)
 {
     if (shard->has_pending && !code_equal(shard->pending.code, shard->current.code)) {
         *made = shard->pending;
         return true;
     }
-    if (past_last_recode(past, it->admin, shard, made))
+    if (earlier_configs_last_recode(earlier, it->admin, shard, made))
         return true;
     return made->index > (config_is_compaction(made) ? 1 : 0) && !code_equal(made->code, it->recoded.code);
 }
@@ -70,12 +70,12 @@ static enum exit_code read_history(struct autopilot_run *it, const struct shards
     const bool is_first = it->history_sum == UINT64_MAX;
     struct config newest = {.code = first_config(it, shards)->code};
     struct config made;
-    struct past past;
-    const enum exit_code code = past_gather(&past, it->admin, shards);
+    struct earlier_configs earlier;
+    const enum exit_code code = earlier_configs_gather(&earlier, it->admin, shards);
     for (const struct shard *shard = shards->at; !code && shard < shards->at + shards->count; shard++)
-        if (shard->is_selected && find_recode(it, &past, shard, &made) && made.time_ns >= newest.time_ns)
+        if (shard->is_selected && find_recode(it, &earlier, shard, &made) && made.time_ns >= newest.time_ns)
             newest = made;
-    past_fini(&past);
+    earlier_configs_fini(&earlier);
     it->history_sum = sum_indexes(shards);
     if (!is_first && newest.time_ns <= it->recoded.time_ns && code_equal(newest.code, it->recoded.code))
         return code;

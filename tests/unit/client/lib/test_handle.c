@@ -222,24 +222,24 @@ static void an_interrupted_write_that_reached_a_host_may_take_effect(void **stat
     assert_int_equal(pthread_join(thread, NULL), 0);
 }
 
-struct secure_change {
+struct closing {
     struct areg_client *client;
     unsigned count;
 };
 
 static void submit_while_closing(const struct areg_result *result, void *arg)
 {
-    struct secure_change *change = arg;
-    change->count++;
+    struct closing *closing = arg;
+    closing->count++;
     assert_int_equal(result->error, AREG_ECANCELED);
     const struct areg_request request = {.op = AREG_GET, .key = "k", .key_bytes = 1};
-    assert_int_equal(areg_submit(change->client, &request, 1, NULL), AREG_EINVAL);
+    assert_int_equal(areg_submit(closing->client, &request, 1, NULL), AREG_EINVAL);
 }
 
 static void closing_completes_what_is_under_way_and_admits_no_more(void **state)
 {
     struct setting *setting = *state;
-    struct secure_change closing = {.client = setting->client};
+    struct closing closing = {.client = setting->client};
     for (unsigned i = 0; i < 20; i++) {
         const struct areg_request request = {.op = i % 2 ? AREG_GET : AREG_PUT,
                                              .key = "k",

@@ -1,6 +1,6 @@
 /* One pool on hosts s0, s1, ..., whose status the tests write. */
-#ifndef TESTS_UNIT_CLIENT_HEALTH_REPORTED_H
-#define TESTS_UNIT_CLIENT_HEALTH_REPORTED_H
+#ifndef TESTS_UNIT_RECONFIG_HEALTH_REPORTED_H
+#define TESTS_UNIT_RECONFIG_HEALTH_REPORTED_H
 
 #include "core/base/check.h"
 #include "reconfig/health/view.h"

@@ -29,10 +29,10 @@ static bool make(struct fixture *fixture, const char *line, struct proposal *pro
 
 static bool undo(struct fixture *fixture, struct proposal *proposal, enum exit_code *code)
 {
-    struct past past;
-    assert_true(past_init(&past, &fixture->admin, &fixture->shards));
-    *code = proposal_undo(&fixture->admin, &past, false, proposal);
-    past_fini(&past);
+    struct earlier_configs earlier;
+    assert_true(earlier_configs_init(&earlier, &fixture->admin, &fixture->shards));
+    *code = proposal_undo(&fixture->admin, &earlier, false, proposal);
+    earlier_configs_fini(&earlier);
     if (*code)
         proposal_fini(proposal);
     return !*code;
