@@ -22,20 +22,15 @@
 
 #include "client/backup/journal.h"
 #include "import_target.h"
+#include "tests/unit/helpers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
 
-#define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define FULL_ID UINT64_C(0xf0000000000000f1)
 #define NEXT_ID UINT64_C(0xe0000000000000e2)
-
-static inline struct slice text_slice(const char *text)
-{
-    return slice_borrow(text, strlen(text));
-}
 
 /** Counted. */
 struct slice value_of_text(const char *text);

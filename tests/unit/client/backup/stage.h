@@ -24,6 +24,7 @@
 #include "client/backup/restore_state.h"
 #include "core/base/time_units.h"
 #include "core/register/watch_page.h"
+#include "tests/unit/helpers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -223,13 +224,6 @@ void stage_note_problem(const struct areg_problem *problem, void *arg);
 /** The problems of `stage.backup` outside an export. */
 extern struct exported stage_outside;
 
-#define assert_has(text, part)                                                                                         \
-    do {                                                                                                               \
-        const char *searched = (text);                                                                                 \
-        if (!searched || !strstr(searched, part))                                                                      \
-            fail_msg("\"%s\" lacks \"%s\"", searched ? searched : "NULL", part);                                       \
-    } while (0)
-
 /** The file is committed, and has these records. The export has had these problems. */
 #define assert_file(export, contents, wanted_problems)                                                                 \
     do {                                                                                                               \
@@ -241,7 +235,7 @@ extern struct exported stage_outside;
 #define assert_fails(export, wanted_error, part)                                                                       \
     do {                                                                                                               \
         const struct exported *checked = (export);                                                                     \
-        assert_has(checked->report.detail, part);                                                                      \
+        assert_contains(checked->report.detail, part);                                                                 \
         assert_int_equal(checked->error, wanted_error);                                                                \
         assert_false(checked->is_committed);                                                                           \
     } while (0)

@@ -73,8 +73,8 @@ static void an_incremental_export_has_the_differences_and_reads_only_these(void 
         const struct exported *second = EXPORT(.since = first);
         assert_file(second, "=a b=8 -c -d ?e f=9 t=6 -y", "unreadable:e@first");
         assert_int_equal(stage_key("a")->get_count + stage_key("a")->stat_count, 0);
-        assert_has(second->details, "s1 is damaged");
-        assert_has(second->report.detail, "some registers are unreadable");
+        assert_contains(second->details, "s1 is damaged");
+        assert_contains(second->report.detail, "some registers are unreadable");
         assert_true(second->report.unreadable_count == 1 && second->report.deleted_count == 3);
         assert_int_equal(second->report.damage_count + second->report.skipped_count, 0);
         assert_unchanged(second, "a", "one");
@@ -472,8 +472,8 @@ static void a_partial_export_names_the_silent_shards_and_takes_back_no_key_of_th
     stage_do("#1 #%d #%d", Q_SHARD, Q_SHARD + 1);
     const struct exported *full = EXPORT(.is_partial = true);
     assert_file(full, "a=1 q:a=3", "shard@second shard@p shard@p");
-    assert_has(full->details, "shard 1 of the pool second has no quorum");
-    assert_has(full->report.detail, "some shards are missing");
+    assert_contains(full->details, "shard 1 of the pool second has no quorum");
+    assert_contains(full->report.detail, "some shards are missing");
     assert_string_equal(full->end.missing_pools, "second p");
     assert_int_equal(full->spent_ns / STAGE_TIMEOUT_NS, 2);
     const struct exported *next = EXPORT(.is_partial = true, .since = first);
@@ -531,7 +531,7 @@ static void without_the_maps_quorum_a_partial_export_takes_a_copy_and_deletes_no
     stage_do("#%d", MAP_SHARD);
     const struct exported *next = EXPORT(.is_partial = true, .since = first);
     assert_file(next, "=a =z =p:a =p:b =q:a", "shard@.map");
-    assert_has(next->details, "the map has no quorum");
+    assert_contains(next->details, "the map has no quorum");
     stage_fail_each_step((struct stage_request){.is_partial = true, .prefix = "b"}, NULL);
     delete_pool("p");
     assert_fails(EXPORT(.is_partial = true, .since = first), AREG_EUNAVAIL, "no host has shown the pool p");
@@ -583,14 +583,14 @@ static void an_export_during_a_restore_or_an_import_is_marked(void **state)
         stage_do("%s", cases[i].changes);
         const struct exported *exported = EXPORT(0);
         assert_file(exported, "a=1 z=2 p:a=4 p:b=5 q:a=3", "doubt");
-        assert_has(exported->details, cases[i].said);
-        assert_has(exported->why_kept, "not restored yet");
+        assert_contains(exported->details, cases[i].said);
+        assert_contains(exported->why_kept, "not restored yet");
         assert_true((exported->report.flags & AREG_EXPORT_HALF_RESTORED) && exported->end.flags);
         assert_file(EXPORT(.prefix = "a"), "a=1 p:a=4 q:a=3", "");
     }
     const struct exported *partial = EXPORT(.is_partial = true);
     assert_file(partial, "a=1 z=2 p:a=4 p:b=5", "shard@q");
-    assert_has(partial->details, "of the pool q is half imported");
+    assert_contains(partial->details, "of the pool q is half imported");
     assert_false(partial->end.flags);
 }
 
@@ -632,32 +632,32 @@ static void the_former_file_is_kept_if_it_is_of_anything_else(void **state)
     const struct exported *one = EXPORT(.pool = "first");
     assert_null(EXPORT(.former = all)->why_kept);
     assert_null(EXPORT(.former = one, .pool = "first")->why_kept);
-    assert_has(EXPORT(.former = one, .pool = "second")->why_kept, "is of other pools");
-    assert_has(EXPORT(.former = all, .prefix = "a")->why_kept, "is of another prefix");
+    assert_contains(EXPORT(.former = one, .pool = "second")->why_kept, "is of other pools");
+    assert_contains(EXPORT(.former = all, .prefix = "a")->why_kept, "is of another prefix");
     for (unsigned i = 0; i < 4; i++) {
         stage.rescue_ns[i] = (all->report.begin_ms + 1) * MS;
-        assert_has(EXPORT(.former = all)->why_kept, "a rescue has given up");
+        assert_contains(EXPORT(.former = all)->why_kept, "a rescue has given up");
         stage.rescue_ns[i]--;
     }
     assert_null(EXPORT(.former = all)->why_kept);
     delete_pool("p");
     const struct exported *deleting = EXPORT(.since = all);
-    assert_has(EXPORT(.former = all)->why_kept, "is of other pools");
+    assert_contains(EXPORT(.former = all)->why_kept, "is of other pools");
     stage.map->pools[4].state = POOL_READY;
     const struct exported *other = EXPORT(0);
     assert_null(EXPORT(.former = deleting)->why_kept);
     delete_pool("q");
-    assert_has(EXPORT(.former = deleting)->why_kept, "is of other pools");
-    assert_has(EXPORT(.former = other, .since = all)->why_kept, "is of other pools");
+    assert_contains(EXPORT(.former = deleting)->why_kept, "is of other pools");
+    assert_contains(EXPORT(.former = other, .since = all)->why_kept, "is of other pools");
     stage.map->pools[3].state = POOL_READY;
     all->header.header.origin.id++;
     stage_rewrite(all);
-    assert_has(EXPORT(.former = all)->why_kept, "is of another cluster");
+    assert_contains(EXPORT(.former = all)->why_kept, "is of another cluster");
     all->header.header.origin.id = 0;
     stage_rewrite(all);
     assert_null(EXPORT(.former = all)->why_kept);
     all->file[EXPORT_HEAD_BYTES] ^= 1;
-    assert_has(EXPORT(.former = all)->why_kept, "may be of another prefix or pool");
+    assert_contains(EXPORT(.former = all)->why_kept, "may be of another prefix or pool");
     all->file_bytes = 1;
     assert_null(EXPORT(.former = all)->why_kept);
 }

@@ -40,8 +40,8 @@ static void a_log_is_its_parts_then_its_large_records_and_then_its_head(void **s
         assert_true(record_of(full, "l/r7")->flags & record_of(full, "l")->flags & EXPORT_IN_LOG);
         assert_true(read_count_of("l/p9") == 1 && read_count_of("l/r7") == 1 && read_count_of("l") == 2);
         full = EXPORT(0);
-        assert_has(full->text, "m=@0 ");
-        assert_has(full->text, " ~n/p0 ~n=@1");
+        assert_contains(full->text, "m=@0 ");
+        assert_contains(full->text, " ~n/p0 ~n=@1");
         assert_true(full->report.value_count == 12 && !full->problems[0]);
         assert_false((record_of(full, "m")->flags | record_of(full, "~o")->flags) & EXPORT_IN_LOG);
     }
@@ -87,8 +87,8 @@ static void a_key_that_becomes_a_log_or_follows_many_keys_below_its_name_is_foun
     for (unsigned i = 0; i < BACKUP_WINDOW_COUNT + 2; i++)
         stage_do("l/a%u=1", i);
     const struct exported *next = EXPORT(.since = first);
-    assert_has(next->text, "=k l/r1 =l l/a0=1");
-    assert_has(next->text, "l/a99=1 =m/p0 =m");
+    assert_contains(next->text, "=k l/r1 =l l/a0=1");
+    assert_contains(next->text, "l/a99=1 =m/p0 =m");
 }
 
 static void hide_inner_registers_at_first(struct listed_key *listed)
@@ -268,7 +268,7 @@ static void a_log_that_changes_faster_than_it_can_be_read_is_unreadable(void **s
         const struct exported *exported = EXPORT(0);
         assert_string_equal(exported->problems, "unreadable:l@first");
         assert_int_equal(record_of(exported, "l")->kind, EXPORT_LOST);
-        assert_has(exported->details, encryption ? "with its value keys" : "pause its trims");
+        assert_contains(exported->details, encryption ? "with its value keys" : "pause its trims");
     }
 }
 
@@ -297,7 +297,7 @@ static void a_register_that_the_head_needs_is_lost_if_it_has_no_value(void **sta
         stage_do("%s", cases[i].damage);
         const struct exported *full = EXPORT(0);
         assert_file(full, cases[i].full, "unreadable:l@first");
-        assert_has(full->details, cases[i].said);
+        assert_contains(full->details, cases[i].said);
         assert_false(is_whole(full, "l"));
         const struct exported *next = EXPORT(.since = whole);
         assert_file(next, cases[i].incremental, "unreadable:l@first");
@@ -343,11 +343,11 @@ static void a_hole_in_a_long_queue_or_in_a_pool_by_name_gets_the_right_advice(vo
     *value = slice_copy(slice_borrow(encoded, writer.used_bytes));
     const struct exported *exported = EXPORT(0);
     assert_file(exported, "?p:q/p0 p:q", "unreadable:q@p");
-    assert_has(exported->details, "in pool p: the queue lacks 1 of its registers");
-    assert_has(exported->details, "\"areg import --pool p --keep-existing");
-    assert_has(exported->details, "areg queue drop --pool p q 0\n");
+    assert_contains(exported->details, "in pool p: the queue lacks 1 of its registers");
+    assert_contains(exported->details, "\"areg import --pool p --keep-existing");
+    assert_contains(exported->details, "areg queue drop --pool p q 0\n");
     stage_do("#1");
-    assert_has(EXPORT(.is_partial = true)->details, "the export lacks some parts of this log or queue");
+    assert_contains(EXPORT(.is_partial = true)->details, "the export lacks some parts of this log or queue");
 }
 
 static void without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before(void **state)
@@ -362,7 +362,7 @@ static void without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before(
     static const char problems[] = "unreadable:l@first unreadable:l@p";
     const struct exported *next = EXPORT(.since = whole);
     assert_file(next, "=k/p0 =k =l/p1 -l/r7 ?l/p0 ?l/r7 =l =p:l/p0 ?p:l/p1 =p:l", problems);
-    assert_has(next->details, "has lost 2 of its registers");
+    assert_contains(next->details, "has lost 2 of its registers");
     assert_file(EXPORT(.since = next), next->text, problems);
     const struct exported *formers[] = {whole, same, next};
     for (unsigned i = 0; i < 3; i++)
@@ -388,7 +388,7 @@ static void parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_he
         stage_do("%c%s", i < 2 ? '!' : '-', name);
         const struct exported *headless = EXPORT(.former = whole);
         assert_string_equal(headless->problems, problem);
-        assert_has(headless->why_kept, "has the missing head");
+        assert_contains(headless->why_kept, "has the missing head");
         assert_int_equal(headless->report.value_count, 4);
         assert_null(EXPORT(.former = headless)->why_kept);
         assert_string_equal(EXPORT(.since = headless)->problems, problem);
@@ -472,10 +472,10 @@ static void an_object_that_lacks_a_piece_is_taken_back(void **state)
     stage_do("-o:a/d1.1");
     broken = EXPORT(0);
     assert_file(broken, "o:a *1a0 ?o:a o:b *1b0", "unreadable:a@o");
-    assert_has(broken->details, "a piece is missing");
+    assert_contains(broken->details, "a piece is missing");
     const struct exported *next = EXPORT(.since = whole);
     assert_file(next, "?o:a =o:b", "unreadable:a@o");
-    assert_has(next->details, "a piece is missing");
+    assert_contains(next->details, "a piece is missing");
     stage_do("o:a/d1.1=a1");
     assert_file(EXPORT(.since = broken), "o:a *1a0 *2a1 *3a2 =o:b", "");
     stage_do("?o:a o:b=x");
@@ -517,7 +517,7 @@ static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_it
     stage.on_read = replace_faster;
     const struct exported *exported = EXPORT(0);
     assert_file(exported, "o:a o:a o:a o:a ?o:a", "unreadable:a@o");
-    assert_has(exported->details, "replaced and collected faster");
+    assert_contains(exported->details, "replaced and collected faster");
 }
 
 static void an_interrupted_export_is_continued_inside_an_object(void **state)
@@ -538,7 +538,7 @@ static void an_object_or_a_log_may_have_more_registers_than_the_window(void **st
 {
     (void)state;
     open_for_objects("o:a=&1.260");
-    assert_has(EXPORT(0)->text, "*256a5 *257a6 *258a7 *259a8 *260a9");
+    assert_contains(EXPORT(0)->text, "*256a5 *257a6 *258a7 *259a8 *260a9");
     open_for_logs(PLAIN);
     stage.page_count = 50;
     stage_do("l=@260");

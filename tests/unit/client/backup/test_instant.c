@@ -312,7 +312,7 @@ static void a_fetch_that_fails_names_the_reason(void **state)
         stage.hosts[1].status = stage.hosts[2].status = cases[i].status;
         stage.on_watch = cases[i].on_watch;
         assert_int_equal(fetch(), cases[i].error);
-        assert_has(stage.backup.report.detail, cases[i].said);
+        assert_contains(stage.backup.report.detail, cases[i].said);
         if (cases[i].on_watch)
             continue;
         /* The refusal of a host that has left is no reason. */
@@ -501,7 +501,7 @@ static void an_incremental_export_reads_only_changed_keys_heads_and_timers(void 
     assert_true(stage_key("k")->stat_count == 1 && stage_key("m")->stat_count == 1 && !stage_key("a")->stat_count);
     assert_int_equal(record_of(third, "a")->size.bytes, 3);
     stage.hides_sizes = true;
-    assert_has(CONSISTENT(.since = third)->text, "=a =b =c =d =f");
+    assert_contains(CONSISTENT(.since = third)->text, "=a =b =c =d =f");
     assert_int_equal(stage_key("a")->get_count, 1);
 }
 
@@ -520,7 +520,7 @@ static void a_pool_may_have_no_key_or_more_changes_than_the_window(void **state)
     stage_after("k257", 1, "k257=2");
     const struct exported *exported = CONSISTENT(.is_partial = true);
     assert_true(!exported->error && exported->report.value_count == BACKUP_WINDOW_COUNT + 2);
-    assert_has(exported->text, "k256=1 k257=2");
+    assert_contains(exported->text, "k256=1 k257=2");
 }
 
 /* ---------------------------------------------------------------- busy writers */
@@ -588,7 +588,7 @@ static void without_an_instant_the_export_names_busy_keys_after_it_has_rested_be
     writers.ignores_pauses = true;
     const struct exported *exported = CONSISTENT(0);
     assert_fails(exported, AREG_ESTALE, "keep changing; repeat the export near the hosts");
-    assert_has(exported->report.detail, "keys such as d, b, c keep");
+    assert_contains(exported->report.detail, "keys such as d, b, c keep");
     assert_true(stage.pause_count == 16 && !stage.pausing_hosts && exported->report.pause_ms == PAUSE_MS_MAX);
     open_busy(1, 30 * MS);
     writers.ignores_pauses = true;
@@ -632,10 +632,10 @@ static void a_partial_export_goes_on_without_an_instant(void **state)
             assert_fails(exported, AREG_EACCES, "access denied");
             continue;
         }
-        assert_has(exported->text, " b=longer");
+        assert_contains(exported->text, " b=longer");
         assert_string_equal(exported->problems, i % 2 ? "instant@first" : "instant");
-        assert_has(exported->details, i % 2 ? "of the pool first: " : "of the cluster file's pools: ");
-        assert_has(exported->report.detail, "some pools are not as of one instant");
+        assert_contains(exported->details, i % 2 ? "of the pool first: " : "of the cluster file's pools: ");
+        assert_contains(exported->report.detail, "some pools are not as of one instant");
         assert_true(!(exported->report.flags & AREG_EXPORT_CONSISTENT) && stage.spool_bytes == 0);
     }
 }

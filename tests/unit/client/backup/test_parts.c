@@ -225,7 +225,7 @@ static void encrypted_values_are_bound_anew_to_their_new_keys(void **state)
     static const char renamed[] = "x$ xb$ xc xl/p0$ xl$ o:xo$ *$ *$ o:xp$";
     struct exported *file = export_sample(true);
     assert_string_equal(SELECT(file, .prefix = TEXT("b")), "b$ o:b$ *$");
-    assert_has(SELECT(file, RENAME("a", "x")), "give the value keys");
+    assert_contains(SELECT(file, RENAME("a", "x")), "give the value keys");
     assert_int_equal(stage.backup.error, AREG_EACCES);
     stage_use_value_keys(true);
     assert_string_equal(SELECT(file, RENAME("a", "x")), renamed);
@@ -243,7 +243,7 @@ static void encrypted_values_are_bound_anew_to_their_new_keys(void **state)
     pieces[1].base.checksum = 7;
     assert_string_equal(SELECT(file, RENAME("ao", "x")), "o:x$ * *");
     record_of(file, "b")->key.at = (const uint8_t *)"c";
-    assert_has(SELECT(file, RENAME("c", "x")), "cannot decrypt a value");
+    assert_contains(SELECT(file, RENAME("c", "x")), "cannot decrypt a value");
     assert_int_equal(stage.backup.error, AREG_EINVAL);
 }
 
@@ -547,7 +547,7 @@ static void the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat(voi
         assert_false(access_fail(&stage.backup, &cases[i].access, "write", TEXT("k")));
         assert_false(backup_fail_memory(&stage.backup) || backup_tick(&stage.backup) || backup_wait(&stage.backup));
         assert_int_equal(stage.backup.error, cases[i].error);
-        assert_has(stage.backup.report.detail, cases[i].said);
+        assert_contains(stage.backup.report.detail, cases[i].said);
     }
     assert_string_equal(access_why(&cases[0].access), "no quorum of hosts answered in time");
 }
@@ -622,7 +622,7 @@ static void a_suggested_command_gets_its_pool_if_the_text_has_room(void **state)
     for (int bytes = room_bytes; bytes <= room_bytes + 1; bytes++) {
         stage_outside.details[0] = 0;
         backup_problem(&stage.backup, problem_of_key(AREG_PROBLEM_DOUBT, TEXT("a")), "areg del%*s", bytes, "");
-        assert_has(stage_outside.details, bytes == room_bytes ? "in pool p: areg del --pool p " : "p: areg del  ");
+        assert_contains(stage_outside.details, bytes == room_bytes ? "in pool p: areg del --pool p " : "p: areg del  ");
     }
     stage_outside.details[0] = 0;
     backup_problem(&stage.backup, (struct areg_problem){.kind = AREG_PROBLEM_DOUBT}, "areg del");

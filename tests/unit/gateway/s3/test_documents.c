@@ -4,6 +4,7 @@
 #include "gateway/s3/protocol/lifecycle.h"
 #include "gateway/s3/protocol/policy.h"
 #include "tests/fault/memory.h"
+#include "tests/unit/helpers.h"
 
 #include <areg.h>
 
@@ -11,8 +12,6 @@
 #include <stdarg.h>
 
 #include <cmocka.h>
-
-#define COUNT_OF(array) (sizeof(array) / sizeof *(array))
 
 /* JSON is written with ' in place of " here. The result is static. */
 static const char *json(const char *text)

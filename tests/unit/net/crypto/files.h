@@ -4,6 +4,8 @@
 #ifndef TESTS_UNIT_NET_CRYPTO_FILES_H
 #define TESTS_UNIT_NET_CRYPTO_FILES_H
 
+#include "tests/unit/helpers.h"
+
 #include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -54,12 +56,6 @@ static inline unsigned mode_of(const char *path)
     struct stat status;
     assert_int_equal(stat(path, &status), 0);
     return status.st_mode & 0777;
-}
-
-static inline void assert_contains(const char *text, const char *part)
-{
-    if (!strstr(text, part))
-        fail_msg("\"%s\" is not in \"%s\"", part, text);
 }
 
 #endif

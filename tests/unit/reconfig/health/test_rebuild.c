@@ -6,6 +6,7 @@
 #include "core/cluster/rescue.h"
 #include "reconfig/placement/map_edit.h"
 #include "tests/fault/memory.h"
+#include "tests/unit/helpers.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -16,7 +17,6 @@
 
 #include <cmocka.h>
 
-#define GIB (UINT64_C(1) << 30)
 #define WALL_NS (UINT64_C(1800000000) * SECOND)
 
 enum { HOST_MAX = 9, SHARD_MAX = 2 * HOST_MAX + 2, AFTER_S = 600 };

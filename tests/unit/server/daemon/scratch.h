@@ -4,6 +4,8 @@
 #ifndef TESTS_DAEMON_SCRATCH_H
 #define TESTS_DAEMON_SCRATCH_H
 
+#include "tests/unit/helpers.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -61,12 +63,6 @@ static inline void scratch_write(const struct scratch *scratch, const char *name
     assert_non_null(file);
     assert_true(fputs(text, file) >= 0);
     assert_int_equal(fclose(file), 0);
-}
-
-static inline void assert_contains(const char *text, const char *part)
-{
-    if (!strstr(text, part))
-        fail_msg("\"%s\" does not contain \"%s\"", text, part);
 }
 
 #endif

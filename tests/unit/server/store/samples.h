@@ -8,10 +8,10 @@
 #include "core/register/lineage.h"
 #include "server/store/backend.h"
 #include "server/store/record.h"
+#include "tests/unit/helpers.h"
 
 #include <string.h>
 
-#define GIB (UINT64_C(1) << 30)
 /** A case whose state is a bench with the store in memory. */
 #define MEMORY_CASE(claim) cmocka_unit_test_setup_teardown(claim, bench_set_up_memory, bench_tear_down)
 
@@ -20,11 +20,6 @@ enum {
     SAMPLE_OUTSIDE_BYTES = FRAGMENT_INLINE_BYTES_MAX + 1,
     SAMPLE_BYTES_MAX = PIECE_BYTES_MAX + 1,
 };
-
-static inline struct slice text_slice(const char *text)
-{
-    return slice_borrow(text, strlen(text));
-}
 
 /* ---------------------------------------------------------------- registers */
 

@@ -6,6 +6,7 @@
 #include "core/base/time_units.h"
 #include "server/store/record.h"
 #include "server/store/store_lmdb.h"
+#include "tests/unit/helpers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -533,7 +534,6 @@ static void lazy_commits_wait_up_to_256_kib_or_until_a_checkpoint(void **state)
 
 /* ---------------------------------------------------------------- the writer beside the thread */
 
-#define GIB (UINT64_C(1) << 30)
 enum { LOGGED_BYTES = 10 * WAL_BLOCK_BYTES };
 
 /** Small commits, until the log counts like a memtable of LOGGED_BYTES. */

@@ -7,6 +7,7 @@
 #include "core/os/clock.h"
 #include "server/store/store_lmdb.h"
 #include "server/store/store_lmdb_env.h"
+#include "tests/unit/helpers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +24,6 @@
 #include <cmocka.h>
 
 #define MIB (UINT64_C(1) << 20)
-#define GIB (UINT64_C(1) << 30)
 enum { ZFS_MAGIC = 0x2fc12fc1 };
 #define BCACHEFS_MAGIC 0xca451a4eL
 

@@ -1,6 +1,7 @@
 /* The rules for room (docs/internals/store.md, "Free space"), to the byte, on a backend whose usage the test sets. */
 #include "server/store/backend.h"
 #include "server/store/record.h"
+#include "tests/unit/helpers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +10,6 @@
 #include <cmocka.h>
 
 #define MIB (UINT64_C(1) << 20)
-#define GIB (UINT64_C(1) << 30)
 #define PLENTY (UINT64_C(1) << 40)
 
 struct room {

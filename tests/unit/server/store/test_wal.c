@@ -4,6 +4,7 @@
 #include "bench.h"
 #include "calls.h"
 #include "server/store/record.h"
+#include "tests/unit/helpers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +17,6 @@
 #include <cmocka.h>
 
 enum { MIB = 1 << 20 };
-#define GIB (UINT64_C(1) << 30)
 #define WRITES "pwrite *|fsync *|ftruncate *"
 
 /* Global, like the calls. Each change has a letter as its key. */

@@ -5,6 +5,7 @@
 #include "client/cli/backup_folder.h"
 #include "client/cli/commands/cli.h"
 #include "core/text/append.h"
+#include "tests/unit/helpers.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -80,12 +81,6 @@ static const char *text_of(const char *path)
     static char text[TEXT_BYTES];
     text[read_bytes(path, text, sizeof text - 1)] = 0;
     return text;
-}
-
-static void assert_has(const char *text, const char *part)
-{
-    if (!strstr(text, part))
-        fail_msg("\"%s\" lacks \"%s\"", text, part);
 }
 
 /* An export is shown as its number and the first letter of its kind. */
@@ -320,13 +315,13 @@ static void chains_have_their_length_and_the_oldest_one_is_deleted_from_its_end(
     (void)state;
     NIGHT(" --keep 2 --chain 2", 0, "P", "1f");
     assert_string_equal(path_of(1), "folder/000001-21280611T085321Z-full.areg");
-    assert_has(seen.said, "folder/000001-21280611T085321Z-full.areg: 100 values");
+    assert_contains(seen.said, "folder/000001-21280611T085321Z-full.areg: 100 values");
     NIGHT(" --keep 2 --chain 2 --consistent", 0, "i", "1f 2i");
     NIGHT(" --keep 2 --chain 2", 0, "F", "1f 2i 3f");
     assert_null(strstr(seen.said, "warning"));
     NIGHT(" --keep 2 --chain 2", 0, "I", "1f 2i 3f 4i");
     NIGHT(" --keep 2 --chain 2", 0, "F", "3f 4i 5f");
-    assert_has(seen.said, "incremental.areg\nareg: backup: deleted folder/000001-");
+    assert_contains(seen.said, "incremental.areg\nareg: backup: deleted folder/000001-");
     assert_int_equal(seen.close_count, 1);
     assert_false(seen.passes_signal);
     write_text("folder/4294967296-0T0Z-full.areg", ""); /* Numbers order the files, however long they are. */
@@ -343,7 +338,7 @@ static void an_export_that_lacks_anything_deletes_no_chain_and_exits_with_12(voi
         *gaps[i] = 1;
         NIGHT(" --keep 1", EXIT_CODE_STOPPED, "I", "1f 2f 3i");
         NIGHT(" --keep 1 --chain 1", EXIT_CODE_STOPPED, "FI", "1f 2f 3i 4i");
-        assert_has(seen.said, "warning: no new chain begins, because the full export has failed: the export has");
+        assert_contains(seen.said, "warning: no new chain begins, because the full export has failed: the export has");
         NIGHT(" --keep 1 --chain 2", EXIT_CODE_STOPPED, "I", "1f 2f 3i 4i 5i");
         cut(5);
         NIGHT(" --keep 1", EXIT_CODE_STOPPED, "P", "1f 2f 3i 4i 5i 6p");
@@ -360,13 +355,13 @@ static void a_damaged_or_missing_file_ends_its_chain(void **state)
     NIGHT("", 0, "I", "1f 2i");
     cut(1);
     NIGHT(" --keep 2", 0, "P", "1f 2i 3f");
-    assert_has(seen.said, "warning: the file is cut");
-    assert_has(seen.said, "full.areg is damaged or unreadable, so a new chain begins");
+    assert_contains(seen.said, "warning: the file is cut");
+    assert_contains(seen.said, "full.areg is damaged or unreadable, so a new chain begins");
     NIGHT("", 0, "I", "1f 2i 3f 4i");
     NIGHT("", 0, "I", "1f 2i 3f 4i 5i");
     assert_int_equal(unlink(path_of(4)), 0);
     NIGHT("", 0, "P", "1f 2i 3f 5i 6f");
-    assert_has(seen.said, "incremental.areg does not follow the file before it, so a new chain begins");
+    assert_contains(seen.said, "incremental.areg does not follow the file before it, so a new chain begins");
 }
 
 static void a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_export(void **state)
@@ -379,7 +374,7 @@ static void a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_expo
     NIGHT("", 0, "F", "1f 2i 3f");
     trouble.since_error = AREG_EINVAL;
     NIGHT("", 0, "IP", "1f 2i 3f 4f");
-    assert_has(seen.said, "warning: the export cannot be incremental: the export has");
+    assert_contains(seen.said, "warning: the export cannot be incremental: the export has");
     cluster.pools[0].key_count = 0;
     NIGHT("", EXIT_CODE_REFUSED, "IP", "1f 2i 3f 4f refused.export");
     assert_null(strstr(seen.said, "cannot be incremental"));
@@ -406,13 +401,13 @@ static void a_failure_leaves_the_chains_as_they_are(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         trouble = cases[i].trouble;
         NIGHT(" --keep 1 --chain 1", cases[i].code, cases[i].exports, "1f 2f");
-        assert_has(seen.said, cases[i].said);
+        assert_contains(seen.said, cases[i].said);
         assert_int_equal(seen.passes_signal, trouble.error == AREG_ECANCELED || trouble.canceled_check);
         assert_true(!seen.passes_signal || !strstr(seen.said, "warning"));
     }
     trouble = (struct trouble){.fails_flush = true};
     NIGHT(" --keep 1 --chain 1", EXIT_CODE_ERROR, "F", "1f 2f 3f");
-    assert_has(seen.said, "cannot create folder/000003");
+    assert_contains(seen.said, "cannot create folder/000003");
 }
 
 static void an_export_of_no_shard_with_data_is_not_added(void **state)
@@ -433,8 +428,8 @@ static void a_file_that_cannot_be_deleted_is_an_error_and_a_missing_index_a_warn
     assert_int_equal(mkdir("folder/000002-0T0Z-incremental.areg", 0700), 0);
     assert_int_equal(unlink("folder/.index") | mkdir("folder/.index", 0700), 0);
     NIGHT(" --keep 1", EXIT_CODE_ERROR, "P", "1f 2i 3f");
-    assert_has(seen.said, "the export is complete, but cannot delete folder/000002");
-    assert_has(seen.said, "folder/.index");
+    assert_contains(seen.said, "the export is complete, but cannot delete folder/000002");
+    assert_contains(seen.said, "folder/.index");
 }
 
 /* ---------------------------------------------------------------- the guard */
@@ -446,10 +441,10 @@ static void another_cluster_needs_force_and_begins_a_chain(void **state)
     cluster.cluster_id = 2;
     NIGHT("", EXIT_CODE_REFUSED, "I", "1f");
     assert_true(seen.was_ended_early && !seen.passes_signal);
-    assert_has(seen.said, "because it is of another cluster");
+    assert_contains(seen.said, "because it is of another cluster");
     NIGHT(" --chain 1", EXIT_CODE_REFUSED, "F", "1f");
     NIGHT(" --force", 0, "IP", "1f 2f");
-    assert_has(seen.said, "warning: --force has added the export, although it is of another cluster");
+    assert_contains(seen.said, "warning: --force has added the export, although it is of another cluster");
     cluster.incarnations[0] = 2;
     cluster.restored_id = 99999;
     NIGHT("", EXIT_CODE_REFUSED, "I", "1f 2f");
@@ -499,7 +494,7 @@ static void a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_
     NIGHT("", 0, "P", "1f");
     cluster.flags = AREG_EXPORT_HALF_RESTORED;
     NIGHT(" --force", EXIT_CODE_REFUSED, "I", "1f");
-    assert_has(seen.said, "restore --abandon");
+    assert_contains(seen.said, "restore --abandon");
     heal();
     trouble.has_half_imported_pool = true;
     NIGHT(" --chain 1", EXIT_CODE_STOPPED, "FI", "1f 2i next.areg.partial");
@@ -514,8 +509,8 @@ static void a_loss_is_kept_aside_until_a_complete_export_is_added(void **state)
     NIGHT(" --chain 1 --keep 1", 0, "F", "2f");
     cluster.pools[0].key_count = 40;
     NIGHT(" --chain 1 --keep 1", EXIT_CODE_REFUSED, "F", "2f refused.export");
-    assert_has(seen.said, "folder/refused.export keeps this export");
-    assert_has(seen.said, "has shrunk from 100 to 40 keys");
+    assert_contains(seen.said, "folder/refused.export keeps this export");
+    assert_contains(seen.said, "has shrunk from 100 to 40 keys");
     cluster.missing_shard_count = 1;
     NIGHT("", EXIT_CODE_REFUSED, "I", "2f refused.export");
     NIGHT(" --may-shrink other --may-shrink main", EXIT_CODE_STOPPED, "I", "2f 3i refused.export");
@@ -552,10 +547,10 @@ static void without_an_index_the_peaks_are_those_back_to_a_complete_file_with_si
     assert_int_equal(seen.check_count, 3); /* With an index, older files are read only as far as the chain needs. */
     assert_int_equal(unlink("folder/.index"), 0);
     NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2i 3i 4i refused.export");
-    assert_has(seen.said, "from 90 to 1 keys");
+    assert_contains(seen.said, "from 90 to 1 keys");
     cut(2);
     NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2i 3i 4i refused.export");
-    assert_has(seen.said, "from 80 to 1 keys");
+    assert_contains(seen.said, "from 80 to 1 keys");
 }
 
 /* ---------------------------------------------------------------- the folder */
@@ -565,20 +560,20 @@ static void the_metrics_show_the_last_complete_export_and_what_the_last_one_lack
     (void)state;
     trouble.error = AREG_EIO;
     NIGHT(" --metrics m", EXIT_CODE_ERROR, "P", "");
-    assert_has(text_of("m"), "\nareg_backup_last_success_timestamp_seconds 0\n");
+    assert_contains(text_of("m"), "\nareg_backup_last_success_timestamp_seconds 0\n");
     heal();
     NIGHT(" --metrics m", 0, "P", "1f");
     cluster.missing_shard_count = 1;
     NIGHT(" --metrics m --chain 1", EXIT_CODE_STOPPED, "FI", "1f 2i");
-    assert_has(seen.said, "folder: no quorum");
+    assert_contains(seen.said, "folder: no quorum");
     heal();
     trouble.error = AREG_EIO;
     NIGHT(" --metrics m", EXIT_CODE_ERROR, "I", "1f 2i");
-    assert_has(text_of("m"), "\nareg_backup_last_success_timestamp_seconds 5000000002\n");
-    assert_has(text_of("m"), "\nareg_backup_missing{pool=\"main\",what=\"shards\"} 1\n");
+    assert_contains(text_of("m"), "\nareg_backup_last_success_timestamp_seconds 5000000002\n");
+    assert_contains(text_of("m"), "\nareg_backup_missing{pool=\"main\",what=\"shards\"} 1\n");
     heal();
     NIGHT(" --metrics absent/m", 0, "I", "1f 2i 3i");
-    assert_has(seen.said, "no alert watches this backup");
+    assert_contains(seen.said, "no alert watches this backup");
     NIGHT(" --metrics m", 0, "I", "1f 2i 3i 4i");
     assert_null(strstr(seen.said, "warning"));
 }
@@ -641,7 +636,7 @@ static void a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted(void **state
         assert_int_equal(backup_folder_lacks_mount(cases[i].folder, point), cases[i].lacks_mount);
     }
     assert_int_equal(run_command("disk/new"), EXIT_CODE_REFUSED);
-    assert_has(seen.said, "/disk is not mounted");
+    assert_contains(seen.said, "/disk is not mounted");
     assert_int_equal(run_command("disk/new --force"), 0);
 }
 
@@ -653,10 +648,10 @@ static void an_unusable_folder_is_refused_before_any_export(void **state)
     assert_int_equal(run_command(path), EXIT_CODE_USAGE);
     NIGHT(" --keep 0", EXIT_CODE_USAGE, "", "");
     assert_int_equal(run_command("absent/folder"), EXIT_CODE_ERROR);
-    assert_has(seen.said, "cannot create absent/folder");
+    assert_contains(seen.said, "cannot create absent/folder");
     write_text("folder", "");
     NIGHT("", EXIT_CODE_ERROR, "", "");
-    assert_has(seen.said, "cannot open folder");
+    assert_contains(seen.said, "cannot open folder");
 }
 
 static void the_index_stands_in_for_a_folder_that_cannot_be_listed(void **state)

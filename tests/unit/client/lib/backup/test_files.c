@@ -6,6 +6,7 @@
 #include "client/lib/backup/spool.h"
 #include "stand_ins.h"
 #include "tests/unit/client/lib/local_hosts.h"
+#include "tests/unit/helpers.h"
 #include "tests/unit/net/crypto/files.h"
 #include "tests/unit/seed.h"
 
@@ -13,19 +14,11 @@
 #include <fcntl.h>
 #include <poll.h>
 
-#define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
-#define GIB (UINT64_C(1) << 30)
-
 enum { BUFFER_BYTES = 256 << 10 };
 
 static struct handle_backup owner;
 
 /* ---------------------------------------------------------------- helpers */
-
-static struct slice text_slice(const char *text)
-{
-    return slice_borrow(text, strlen(text));
-}
 
 static int is_shown(const struct dirent *entry)
 {

@@ -12,6 +12,7 @@
 #include "reconfig/run/recovery/restore.h"
 #include "reconfig/run/security/secure.h"
 #include "reconfig/run/settings_access.h"
+#include "tests/unit/helpers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,7 +22,6 @@
 
 #include <cmocka.h>
 
-#define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define EXPORT_ID UINT64_C(0xabcdef0100000000)
 
 enum { HOST_COUNT = 7, VIEW_SHARD_COUNT = 16, TEXT_BYTES = 2048, OWN_KEY = 100 };
