@@ -41,8 +41,8 @@ static struct {
     uint64_t handle_count;
     struct tag_source own_tags;
     struct tag_source other_tags;
-    struct tag other_tag; /* of the other client's last write */
-    bool counts_allocations;
+    struct tag other_tag;             /* of the other client's last write */
+    volatile bool counts_allocations; /* A compiler assumes that malloc() reads no variable of the program. */
     unsigned hit_counts[FAULT_COUNT_MAX];
     unsigned running_count;
     struct running *running[RUNNING_COUNT_MAX];

@@ -407,6 +407,8 @@ static void probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size(
     fragment_file_probe(&disk.file, extents, probes, 4);
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(probes[i].is_intact, system_may_batch() && (i == 1 || i == 2));
+    if (!system_may_batch())
+        skip();
 }
 
 static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **state)

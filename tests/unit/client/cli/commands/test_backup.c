@@ -25,6 +25,8 @@
 enum { TEXT_BYTES = 8192 };
 #define FIRST_NIGHT_MS UINT64_C(5000000000000) /* 2128-06-11 08:53:20 UTC */
 
+static FILE *usual_stderr;
+
 /** The cluster, and what is wrong with it tonight. */
 static struct areg_backup_report cluster;
 static struct trouble {
@@ -256,11 +258,10 @@ static int run_command(const char *words)
         argv[argc++] = strsep(&rest, " ");
     seen = (struct seen){0};
     night_count++;
-    FILE *usual = stderr;
     stderr = fmemopen(seen.said, sizeof seen.said, "w");
     const int code = program_main(&(struct call){.program = &program}, argc, argv);
     fclose(stderr);
-    stderr = usual;
+    stderr = usual_stderr;
     return code;
 }
 
@@ -296,6 +297,7 @@ static void heal(void)
 static int set_up(void **state)
 {
     (void)state;
+    usual_stderr = stderr;
     heal();
     night_count = 0;
     strcpy(home, "/tmp/areg-backup.XXXXXX");
@@ -305,6 +307,11 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
+    if (stderr != usual_stderr) { /* An assertion has failed during a command, whose output has the message. */
+        fclose(stderr);
+        stderr = usual_stderr;
+        fputs(seen.said, stderr);
+    }
     return chdir("/") || remove_tree(home);
 }
 

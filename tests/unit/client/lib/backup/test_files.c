@@ -355,7 +355,12 @@ static void a_sink_that_cannot_be_opened_says_why(void **state)
         assert_false(export_text(rows[i][0], "new", NULL));
         assert_failure(AREG_EIO, rows[i][1]);
     }
-    assert_true(export_text("/dev/null", "new", NULL));
+    assert_int_equal(mkfifo("pipe", 0600), 0);
+    const int reader = open("pipe", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    assert_true(export_text("pipe", "new", NULL));
+    char text[8] = "";
+    assert_int_equal(read(reader, text, sizeof text), strlen("new"));
+    close(reader);
     visit_files(true);
     assert_false(export_text(long_path(PATH_MAX - strlen(".partial.old")), "1", NULL));
     assert_int_equal(errno, ENAMETOOLONG);
