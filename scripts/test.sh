@@ -200,7 +200,7 @@ setup_and_build() {
 case $mode in
 default | quick) scripts/setup.sh ;;
 all | secure) setup_and_build --checks --tests ;;
-full | soak) setup_and_build --checks --tests --full ;;
+full | soak) setup_and_build --checks --tests --coverage --full ;;
 esac || exit 1
 
 prepare_logs
