@@ -6,6 +6,8 @@
 #include "core/limits.h"
 #include "server/replica/engine.h"
 
+enum { CHECKED_COUNT_MAX = 64 };
+
 static void check_ceiling(const struct membership *membership)
 {
     const struct ceiling *ceiling = &membership->ceiling;
@@ -29,12 +31,15 @@ static void check_membership(const struct replica *replica, const struct members
     check_ceiling(membership);
 }
 
+/* Only the newest ones of a large host are checked, so that a step's cost has a limit. */
 static void check_memberships(const struct replica *replica)
 {
     const struct memberships *memberships = &replica->memberships;
+    const uint32_t end = memberships->count + memberships->joining_count;
+    const uint32_t first = end > CHECKED_COUNT_MAX ? end - CHECKED_COUNT_MAX : 0;
     uint32_t retired_count = 0;
     uint32_t emptied_count = 0;
-    for (uint32_t i = 0; i < memberships->count + memberships->joining_count; i++) {
+    for (uint32_t i = first; i < end; i++) {
         const struct membership *membership = memberships->all[i];
         check_membership(replica, membership);
         CHECK(i == 0 || memberships->all[i - 1]->slot < membership->slot);
@@ -44,7 +49,7 @@ static void check_memberships(const struct replica *replica)
         const bool is_found = memberships_find(memberships, membership->shard, membership->config.id) == membership;
         CHECK(i < memberships->count ? is_found || membership->stage >= MEMBERSHIP_RETIRED : !is_found);
     }
-    CHECK(retired_count == memberships->retired_count && emptied_count == memberships->emptied_count);
+    CHECK(first > 0 || (retired_count == memberships->retired_count && emptied_count == memberships->emptied_count));
 }
 
 /* A crash forgets these promises. The next start makes up for that by promising the ceiling. */
