@@ -113,7 +113,8 @@ static void corrupt(struct sim *sim, struct transit *transit)
     struct slice copy = slice_copy(*victim);
     if (!copy.owner)
         return;
-    buffer_at(copy.owner)[random_below(&sim->random, copy.bytes)] ^= (uint8_t)(1 << random_below(&sim->random, 8));
+    const uint8_t bit = (uint8_t)(1 << random_below(&sim->random, 8));
+    buffer_at(copy.owner)[random_below(&sim->random, copy.bytes)] ^= bit;
     slice_unref(victim);
     *victim = copy;
     sim->report->fault_counts[FAULT_CORRUPT]++;

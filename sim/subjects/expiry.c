@@ -154,8 +154,10 @@ void expiry_step(struct sim *sim, uint32_t client_index)
     sim->expiry->next_ns[client_index] = now_ns + draw_scale(sim, MS, 150 * MS) * sim->options.client_count;
     if (!expiry_is_possible(sim, client_index))
         return;
-    if (fault_is_on(sim, FAULT_CLOCK) && draw_chance(sim, 500))
-        sim->hosts[random_below(&sim->random, sim->host_count)].date_s = draw_between(sim, 0, UINT64_C(365) * DAY_S);
+    if (fault_is_on(sim, FAULT_CLOCK) && draw_chance(sim, 500)) {
+        struct sim_host *host = &sim->hosts[random_below(&sim->random, sim->host_count)];
+        host->date_s = draw_between(sim, 0, UINT64_C(365) * DAY_S);
+    }
     const uint64_t dice =
         sim->clients[client_index].access.grant.role == ROLE_READ ? 0 : random_below(&sim->random, 16);
     submit(sim, client_index,

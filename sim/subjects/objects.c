@@ -197,6 +197,12 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
     }
 }
 
+static uint64_t draw_bytes_in_pieces(struct sim *sim, uint64_t piece_bytes)
+{
+    const uint64_t piece_count = draw_between(sim, 1, one_in(sim, 20) ? 24 : 3);
+    return piece_count * piece_bytes - (one_in(sim, 3) ? 0 : random_below(&sim->random, piece_bytes));
+}
+
 static void draw_stream(struct sim *sim, const struct objects *objects, struct work *work)
 {
     struct object_ledger *ledger = sim->objects;
@@ -207,8 +213,7 @@ static void draw_stream(struct sim *sim, const struct objects *objects, struct w
     if (one_in(sim, 4) || (objects->mix == SIM_OBJECTS_LISTINGS && !one_in(sim, 4)))
         work->bytes = draw_between(sim, 0, ledger->settings.inline_bytes_max);
     else
-        work->bytes = draw_between(sim, 1, one_in(sim, 20) ? 24 : 3) * piece_bytes -
-                      (one_in(sim, 3) ? 0 : random_below(&sim->random, piece_bytes));
+        work->bytes = draw_bytes_in_pieces(sim, piece_bytes);
     if (one_in(sim, 4))
         work->options = (struct areg_object_options){.flags = AREG_OBJECT_HAS_SIZE, .size_bytes = work->bytes};
 }
@@ -265,8 +270,10 @@ static void draw_collection(struct sim *sim, const struct sim_call *call, bool i
     const struct objects *objects = call->state;
     struct work *work = work_of(call);
     const struct pool *pool = &sim->maps.pools[0].pool;
-    if (objects->may_force)
-        work->options.flags = (one_in(sim, 2) ? AREG_OBJECT_NOW : 0) | (one_in(sim, 5) ? AREG_OBJECT_ABORT_UPLOADS : 0);
+    if (objects->may_force) {
+        work->options.flags = one_in(sim, 2) ? AREG_OBJECT_NOW : 0;
+        work->options.flags |= one_in(sim, 5) ? AREG_OBJECT_ABORT_UPLOADS : 0;
+    }
     sim->objects->was_forced |= work->options.flags != 0;
     if (is_limited || one_in(sim, 2))
         return;
