@@ -210,7 +210,7 @@ static enum areg_error try_edit(const struct settings_register *to, const struct
     next.serial = base.serial + 1 + (edit->leaps ? FORCED_SERIAL_LEAP : 0);
     next.time_ns = port_wall_ns(to->port);
     memcpy(next.author, edit->author, sizeof next.author);
-    snprintf(next.reason, sizeof next.reason, "%s", edit->reason);
+    snprintf(next.reason, sizeof next.reason, "%s", edit->reason ? edit->reason : "");
     if (base.serial > 0)
         error = put(to, earlier_key(base.serial, key), &base, NULL);
     if (!error)

@@ -33,7 +33,7 @@ struct settings_edit {
     const void *arg;
     bool leaps; /* in a forced rescue: pass the serial numbers of hosts that are off */
     char author[HOST_ID_BYTES_MAX + 1];
-    const char *reason;
+    const char *reason; /* may be NULL */
 };
 
 /**

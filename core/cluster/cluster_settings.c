@@ -145,20 +145,33 @@ void cluster_settings_fini(struct cluster_settings *settings)
 
 /* ---------------------------------------------------------------- reading and editing */
 
-struct settings_field cluster_settings_get(const struct cluster_settings *settings, enum settings_field_id id,
-                                           const struct settings_owner *owner)
+struct settings_field settings_field_of(enum settings_field_id id)
 {
 #define SETTINGS_FIELD_ROW(id, scope, name) [id] = {scope, name},
     static const struct {
         uint8_t scope;
         char name[SETTINGS_NAME_BYTES_MAX + 1];
     } rows[] = {SETTINGS_FIELDS(SETTINGS_FIELD_ROW)};
-    CHECK((owner != NULL) == (rows[id].scope >= SCOPE_POOL));
-    struct settings_field wanted = {.scope = rows[id].scope};
+    struct settings_field field = {.scope = rows[id].scope};
+    memcpy(field.name, rows[id].name, sizeof field.name);
+    return field;
+}
+
+struct settings_owner settings_owner_of_pool(const struct pool *pool)
+{
+    struct settings_owner owner = {.pool_number = shard_pool_number(pool->shard_first)};
+    snprintf(owner.name, sizeof owner.name, "%s", pool->name);
+    return owner;
+}
+
+struct settings_field cluster_settings_get(const struct cluster_settings *settings, enum settings_field_id id,
+                                           const struct settings_owner *owner)
+{
+    struct settings_field wanted = settings_field_of(id);
+    CHECK((owner != NULL) == (wanted.scope >= SCOPE_POOL));
     if (owner)
         wanted.owner = *owner;
     struct settings_field field;
-    memcpy(wanted.name, rows[id].name, sizeof wanted.name);
     for (size_t offset = 0; cluster_settings_next(settings, &offset, &field);)
         if (compare_fields(&field, &wanted) == 0)
             return field;

@@ -63,6 +63,9 @@ struct slice cluster_settings_encode(const struct cluster_settings *settings);
 struct cluster_settings cluster_settings_ref(const struct cluster_settings *settings);
 void cluster_settings_fini(struct cluster_settings *settings);
 
+/** The field without an owner or a value. */
+struct settings_field settings_field_of(enum settings_field_id id);
+struct settings_owner settings_owner_of_pool(const struct pool *pool);
 /** The field with its present value. `owner` is NULL unless the field is of a pool or host. */
 struct settings_field cluster_settings_get(const struct cluster_settings *settings, enum settings_field_id id,
                                            const struct settings_owner *owner);

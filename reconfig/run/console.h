@@ -9,6 +9,7 @@
 #define RECONFIG_RUN_CONSOLE_H
 
 #include "core/base/exit_code.h"
+#include "core/cluster/cluster_settings.h"
 #include "reconfig/health/lost.h"
 
 struct admin;
@@ -41,11 +42,12 @@ struct pool_result {
 
 /** The end of a change. */
 struct report {
-    const struct runs *runs;                /* NULL: there was nothing to do */
-    const struct proposal *proposal;        /* may be NULL */
-    const struct change_estimate *estimate; /* of an edit of the map; may be NULL */
-    const char *outcome;                    /* if hosts carry it out: "finalized" or "pending"; otherwise NULL */
-    struct lost_keys lost;                  /* the registers that hold it up */
+    const struct runs *runs;                 /* NULL: there was nothing to do */
+    const struct proposal *proposal;         /* may be NULL */
+    const struct change_estimate *estimate;  /* of an edit of the map; may be NULL */
+    const char *outcome;                     /* if hosts carry it out: "finalized" or "pending"; otherwise NULL */
+    const struct settings_changes *settings; /* of an edit of the settings; otherwise NULL */
+    struct lost_keys lost;                   /* the registers that hold it up */
     unsigned discarded_count;
     struct host_id discarded[DEALER_COUNT_MAX]; /* the hosts that can be decommissioned */
 };

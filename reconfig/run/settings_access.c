@@ -1,5 +1,8 @@
 #include "reconfig/run/settings_access.h"
 
+#include "reconfig/run/map/founding.h"
+
+#include <stdio.h>
 #include <string.h>
 
 /* Its map is counted. */
@@ -46,6 +49,77 @@ bool view_shows_settings(const struct cluster_view *view)
         if (host_is_there(host) && host->hello.settings_serial > 0)
             return true;
     return false;
+}
+
+/* Make the edit unless it is only a plan, and report what it does to these settings. */
+static enum exit_code edit_and_report(const struct admin *admin, const struct cluster_settings *present,
+                                      struct settings_edit edit, bool is_plan)
+{
+    struct cluster_settings next = cluster_settings_ref(present);
+    const enum areg_error error = edit.change(&next, edit.arg);
+    enum exit_code code = EXIT_CODE_OK;
+    if (error)
+        code = admin_fail_with(admin, exit_code_of(error), "cannot change the cluster's settings: %s",
+                               error == AREG_ETOOBIG ? "they are full; clear another one" : error_sentence(error));
+    else if (!is_plan)
+        code = admin_edit_settings(admin, edit);
+    const struct settings_changes changes = {.from = present, .to = &next};
+    if (!code)
+        admin->console->show_report(admin, &(struct report){.settings = &changes});
+    cluster_settings_fini(&next);
+    return code;
+}
+
+/* ---------------------------------------------------------------- one field */
+
+static enum exit_code fill_field(const struct admin *admin, const struct map *map, const struct settings_set *set,
+                                 struct settings_field *field)
+{
+    *field = set->field;
+    if (strlen(set->value) > SETTINGS_VALUE_BYTES_MAX)
+        return admin_fail_with(admin, EXIT_CODE_USAGE, "%s may have at most %d bytes", field->name,
+                               SETTINGS_VALUE_BYTES_MAX);
+    snprintf(field->value, sizeof field->value, "%s", set->value);
+    const struct map_pool *pool = field->scope == SCOPE_POOL ? map_pool_named(map, set->owner) : NULL;
+    if (pool)
+        field->owner = settings_owner_of_pool(&pool->pool);
+    else if (field->scope == SCOPE_HOST)
+        snprintf(field->owner.name, sizeof field->owner.name, "%s", set->owner);
+    if (settings_field_is_orphan(field, map))
+        return admin_fail_with(admin, EXIT_CODE_NOT_FOUND, "there is no %s %s",
+                               field->scope == SCOPE_POOL ? "pool" : "host", set->owner);
+    return EXIT_CODE_OK;
+}
+
+static enum areg_error put_field(struct cluster_settings *settings, const void *field)
+{
+    return cluster_settings_put(settings, field);
+}
+
+enum exit_code settings_set_run(struct admin *admin, const struct settings_set *set)
+{
+    struct map *map = NULL;
+    struct cluster_view view;
+    struct settings_field field;
+    struct cluster_settings present = {0};
+    enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code)
+        code = fill_field(admin, map, set, &field);
+    if (!code && map->serial == 0) {
+        struct problems problems = {0};
+        founding_check(&view, &problems);
+        code = problems_fail(admin, &problems, "nothing was changed");
+        code = code || set->is_plan ? code : founding_run(admin, map);
+    } else if (!code) {
+        code = admin_read_settings(admin, &present);
+    }
+    const struct settings_edit edit = {.change = put_field, .arg = &field, .reason = set->reason};
+    if (!code)
+        code = edit_and_report(admin, &present, edit, set->is_plan);
+    cluster_settings_fini(&present);
+    view_drop(&view);
+    map_unref(map);
+    return code;
 }
 
 /* ---------------------------------------------------------------- history */
@@ -112,13 +186,12 @@ enum exit_code settings_undo_run(const struct admin *admin, struct settings_undo
         if (history.at[age].map_serial < undo->map_serial)
             break;
         const struct reversal reversal = {{.from = &history.at[age], .to = &history.at[age + 1]}, map, undo->pool_name};
+        const struct settings_edit edit = {.change = reverse, .arg = &reversal, .reason = undo->reason};
+        struct reversal walk = reversal;
         struct settings_field field;
-        char text[SETTINGS_CHANGE_TEXT_BYTES];
-        for (struct reversal walk = reversal; reversal_next(&walk, &field); undo->is_found = true)
-            admin_show(admin, "%s", settings_change_print(&field, text));
-        if (undo->is_found && !undo->is_plan)
-            code = admin_edit_settings(
-                admin, (struct settings_edit){.change = reverse, .arg = &reversal, .reason = undo->reason});
+        undo->is_found = reversal_next(&walk, &field);
+        if (undo->is_found)
+            code = edit_and_report(admin, &history.at[0], edit, undo->is_plan);
     }
     map_unref(map);
     settings_history_fini(&history);

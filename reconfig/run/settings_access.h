@@ -12,6 +12,17 @@ enum exit_code admin_edit_settings(const struct admin *admin, struct settings_ed
 /** Whether a host of the view has a copy. */
 bool view_shows_settings(const struct cluster_view *view);
 
+struct settings_set {
+    struct settings_field field; /* from settings_field_of() */
+    const char *owner;           /* the name of its pool or host; NULL for a field of the cluster */
+    const char *value;           /* "": clear it */
+    const char *reason;          /* may be NULL */
+    bool is_plan;                /* only show it */
+};
+
+/** Set one field, and report that. A cluster without a map gets one first. */
+enum exit_code settings_set_run(struct admin *admin, const struct settings_set *set) MUST_USE;
+
 struct settings_history {
     unsigned count;
     struct cluster_settings at[SETTINGS_EARLIER_COUNT]; /* the present ones first; the last may be the empty ones */
@@ -29,7 +40,7 @@ struct settings_undo {
     bool is_found; /* the result: there was such an edit */
 };
 
-/** Take back the last edit that has changed more than the cluster's state. */
+/** Take back the last edit that has changed more than the cluster's state, and report that. */
 enum exit_code settings_undo_run(const struct admin *admin, struct settings_undo *undo) MUST_USE;
 
 #endif

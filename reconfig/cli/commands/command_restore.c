@@ -197,12 +197,12 @@ static void print_key(const struct allow_record *record, enum key_step step)
     puts(step == KEY_STEP_REMOVED ? "; this cluster has removed it" : "");
 }
 
-static void print_settings(const struct cluster_settings *settings)
+static void print_settings(const struct restore *restore)
 {
     struct settings_field field;
     char text[SETTINGS_CHANGE_TEXT_BYTES];
-    for (size_t offset = 0; cluster_settings_next(settings, &offset, &field);) {
-        if (field.scope == SCOPE_STATE)
+    for (size_t offset = 0; cluster_settings_next(&restore->setup->settings, &offset, &field);) {
+        if (!restore_takes_setting(restore, &field))
             continue;
         escape_print_message(stdout, settings_change_print(&field, text));
         putchar('\n');
@@ -226,7 +226,7 @@ static void print_plan(const struct restore *restore)
         puts("security: closes the cluster to clients without a key");
     if (restore->founds_map)
         puts("map: will be founded, which cannot be undone; \"areg import\" restores only the data, without a map");
-    print_settings(&setup->settings);
+    print_settings(restore);
     if (setup->rebuild_after_s > 0)
         printf("automatic rebuild: on, after %s\n", units_print_age(setup->rebuild_after_s, time));
     if (restore->has_data)

@@ -73,6 +73,13 @@ void map_history_print(const struct map_history *history, struct json_writer *js
 
 /* ---------------------------------------------------------------- settings */
 
+void settings_changes_print(struct settings_changes changes)
+{
+    char text[SETTINGS_CHANGE_TEXT_BYTES];
+    for (struct settings_field field; settings_changes_next(&changes, &field); putchar('\n'))
+        print_text(stdout, settings_change_print(&field, text));
+}
+
 static void print_settings_text(struct settings_changes changes)
 {
     char time[TIME_TEXT_BYTES];
@@ -87,15 +94,9 @@ static void print_settings_text(struct settings_changes changes)
     putchar('\n');
 }
 
-static void print_settings_json(struct json_writer *json, struct settings_changes changes)
+void settings_changes_print_json(struct json_writer *json, const char *name, struct settings_changes changes)
 {
-    char time[TIME_TEXT_BYTES];
-    json_begin_object(json, NULL);
-    json_uint(json, "serial", changes.to->serial);
-    json_string(json, "time", print_time(changes.to->time_ns, time));
-    json_text(json, "author", changes.to->author);
-    json_text(json, "reason", changes.to->reason);
-    json_begin_array(json, "changes");
+    json_begin_array(json, name);
     for (struct settings_field field; settings_changes_next(&changes, &field);) {
         json_begin_object(json, NULL);
         json_text(json, "name", field.name);
@@ -105,6 +106,17 @@ static void print_settings_json(struct json_writer *json, struct settings_change
         json_end_object(json);
     }
     json_end_array(json);
+}
+
+static void print_settings_json(struct json_writer *json, struct settings_changes changes)
+{
+    char time[TIME_TEXT_BYTES];
+    json_begin_object(json, NULL);
+    json_uint(json, "serial", changes.to->serial);
+    json_string(json, "time", print_time(changes.to->time_ns, time));
+    json_text(json, "author", changes.to->author);
+    json_text(json, "reason", changes.to->reason);
+    settings_changes_print_json(json, "changes", changes);
     json_end_object(json);
 }
 

@@ -10,5 +10,8 @@
 void map_history_print(const struct map_history *history, struct json_writer *json);
 /** The same for the edits of the settings. */
 void settings_history_print(const struct settings_history *history, struct json_writer *json);
+/** One edit of the settings, with a line for each field. */
+void settings_changes_print(struct settings_changes changes);
+void settings_changes_print_json(struct json_writer *json, const char *name, struct settings_changes changes);
 
 #endif

@@ -4,6 +4,7 @@
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/print/estimate_print.h"
+#include "reconfig/cli/print/map_history_print.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/proposal_print.h"
@@ -44,6 +45,8 @@ void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, c
 
 void report_print(const struct report *report, const struct map *map)
 {
+    if (report->settings)
+        settings_changes_print(*report->settings);
     lost_keys_print(stdout, &report->lost, "lost", map);
     if (report->discarded_count == 0)
         return;
@@ -100,6 +103,8 @@ void report_print_json(const struct report *report, const struct call *call)
         change_estimate_print_json(&json, report->estimate, call);
     if (report->outcome)
         json_string(&json, "outcome", report->outcome);
+    if (report->settings)
+        settings_changes_print_json(&json, "settings", *report->settings);
     if (report->runs) {
         print_results_json(&json, report->runs, &report->lost);
     } else {

@@ -95,8 +95,6 @@ enum exit_code map_undo(struct edit *edit)
     enum exit_code code = history.last.error ? EXIT_CODE_OK : settings_undo_run(edit->admin, &settings);
     if (code || settings.is_found) {
         map_history_fini(&history);
-        if (!code)
-            edit->admin->console->show_report(edit->admin, &(struct report){0});
         return code;
     }
     if (age < history.count)

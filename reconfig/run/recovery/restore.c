@@ -173,22 +173,29 @@ static enum areg_error put_state(struct cluster_settings *settings, const void *
                  : put_id(settings, cluster_settings_get(settings, FIELD_RESTORE_DONE, NULL), state->restored_id);
 }
 
+bool restore_takes_setting(const struct restore *restore, const struct settings_field *field)
+{
+    const struct cluster_setup *setup = restore->setup;
+    if (field->scope != SCOPE_POOL)
+        return field->scope != SCOPE_STATE && !settings_field_is_orphan(field, restore->admin->inquiry->map);
+    for (const struct pool *former = setup->pools; former < setup->pools + setup->pool_count; former++)
+        if (strcmp(former->name, field->owner.name) == 0 &&
+            shard_pool_number(former->shard_first) == field->owner.pool_number)
+            return true;
+    return false;
+}
+
 /* A field of a pool goes to the pool of that name, which may have another number here. */
 static bool find_owner(const struct restore *restore, struct settings_field *field)
 {
-    const struct map *map = restore->admin->inquiry->map;
-    const struct cluster_setup *setup = restore->setup;
+    if (!restore_takes_setting(restore, field))
+        return false;
     if (field->scope != SCOPE_POOL)
-        return field->scope != SCOPE_STATE && !settings_field_is_orphan(field, map);
-    const struct map_pool *present = map_pool_named(map, field->owner.name);
-    for (const struct pool *former = setup->pools; present && former < setup->pools + setup->pool_count; former++) {
-        if (strcmp(former->name, field->owner.name) == 0 &&
-            shard_pool_number(former->shard_first) == field->owner.pool_number) {
-            field->owner.pool_number = shard_pool_number(present->pool.shard_first);
-            return true;
-        }
-    }
-    return false;
+        return true;
+    const struct map_pool *present = map_pool_named(restore->admin->inquiry->map, field->owner.name);
+    if (present)
+        field->owner = settings_owner_of_pool(&present->pool);
+    return present != NULL;
 }
 
 /* A restore of other files that has begun meanwhile stays open. */

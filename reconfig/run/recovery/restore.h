@@ -58,6 +58,8 @@ enum exit_code restore_plan(struct restore *restore) MUST_USE;
 enum exit_code restore_begin(struct restore *restore) MUST_USE;
 /** Compact the transactional pools, so that tokens keep rising. Then store the allow-list and the settings. */
 enum exit_code restore_finish(struct restore *restore) MUST_USE;
+/** Whether this field of the export's settings is restored. Those of a pool or host that is gone are not. */
+bool restore_takes_setting(const struct restore *restore, const struct settings_field *field);
 void restore_fini(struct restore *restore);
 /** Clear the mark of an open restore, and change nothing else. `*open_id` gets its export's id, or 0 without one. */
 enum exit_code restore_abandon(struct admin *admin, uint64_t *open_id) MUST_USE;

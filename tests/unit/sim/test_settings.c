@@ -185,6 +185,8 @@ static void a_restore_brings_unknown_fields_and_an_undo_takes_back_only_those(vo
     struct command *command = command_open(ALICE);
     restore = (struct restore){.admin = &command->admin, .setup = &setup, .export_id = EXPORT_ID};
     assert_int_equal(restore_plan(&restore), EXIT_CODE_OK);
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
+        assert_int_equal(restore_takes_setting(&restore, &fields[i]), i == 1 || i == 2 || i == 4);
     assert_int_equal(restore_begin(&restore), EXIT_CODE_OK);
     assert_int_equal(restore_state_of(&calm.sim->hosts[0].snapshot->settings).open_id, EXPORT_ID);
     assert_int_equal(restore_finish(&restore), EXIT_CODE_OK);
@@ -214,6 +216,54 @@ static void the_next_edit_drops_the_fields_of_a_pool_that_is_gone(void **state)
     set(command_open(ALICE), (struct settings_field){SCOPE_POOL, {"gone", 1}, "quota", "1"});
     bob_edits();
     assert_string_equal(values(), "bob;");
+}
+
+static char reported[256];
+
+static void note_report(const struct admin *admin, const struct report *report)
+{
+    (void)admin;
+    char text[SETTINGS_CHANGE_TEXT_BYTES];
+    struct settings_changes changes = *report->settings;
+    for (struct settings_field field; settings_changes_next(&changes, &field);)
+        text_append(reported, sizeof reported, "%s;", settings_change_print(&field, text));
+}
+
+static enum exit_code run_set(enum settings_scope scope, struct settings_set set)
+{
+    struct command *command = command_open(ALICE);
+    struct console console = silent_console;
+    console.show_report = note_report;
+    command->admin.console = &console;
+    reported[0] = 0;
+    set.field = (struct settings_field){.scope = scope, .name = "note"};
+    const enum exit_code code = settings_set_run(&command->admin, &set);
+    command_close(command);
+    return code;
+}
+
+static void a_command_sets_one_field_and_founds_the_map_unless_it_is_a_plan_or_is_refused(void **state)
+{
+    char too_long[SETTINGS_VALUE_BYTES_MAX + 2] = "";
+    memset(too_long, 'x', sizeof too_long - 1);
+    calm_init(&calm, &(struct calm_options){.code = "repl:3", .reconfigurer_count = 3, .editor_count = 2});
+    assert_int_equal(run_set(SCOPE_POOL, (struct settings_set){.owner = "default", .value = "a", .is_plan = true}), 0);
+    assert_string_equal(reported, "sets note of pool default to a;");
+    assert_int_equal(run_set(SCOPE_POOL, (struct settings_set){.owner = "gone", .value = "a"}), EXIT_CODE_NOT_FOUND);
+    assert_int_equal(run_set(SCOPE_HOST, (struct settings_set){.owner = "s99", .value = "a"}), EXIT_CODE_NOT_FOUND);
+    assert_int_equal(run_set(SCOPE_CLUSTER, (struct settings_set){.value = too_long}), EXIT_CODE_USAGE);
+    assert_string_equal(reported, "");
+    assert_int_equal(calm.sim->hosts[0].snapshot->map->serial, 0);
+
+    assert_int_equal(run_set(SCOPE_POOL, (struct settings_set){.owner = "default", .value = "pool"}), 0);
+    assert_int_equal(run_set(SCOPE_HOST, (struct settings_set){.owner = "s1", .value = "host"}), 0);
+    assert_int_equal(run_set(SCOPE_CLUSTER, (struct settings_set){.value = too_long + 1}), 0);
+    assert_int_equal(run_set(SCOPE_CLUSTER, (struct settings_set){.value = ""}), 0);
+    assert_string_equal(reported, "clears note;");
+    assert_int_equal(run_set(SCOPE_HOST, (struct settings_set){.owner = "s1", .value = "b", .is_plan = true}), 0);
+    assert_string_equal(values(), "pool;host;");
+    assert_string_equal(calm.sim->hosts[0].snapshot->settings.reason, "");
+    stop(state);
 }
 
 static void alice_dies_after_map_1(void *arg)
@@ -256,6 +306,7 @@ int main(void)
         CASE(a_restore_brings_unknown_fields_and_an_undo_takes_back_only_those),
         CASE(an_undo_leaves_the_settings_if_the_map_was_changed_later),
         CASE(the_next_edit_drops_the_fields_of_a_pool_that_is_gone),
+        cmocka_unit_test(a_command_sets_one_field_and_founds_the_map_unless_it_is_a_plan_or_is_refused),
         cmocka_unit_test(a_restore_that_dies_in_the_founding_has_a_status_and_can_be_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
