@@ -273,7 +273,7 @@ static enum areg_error list(const struct client_op *op, struct client_done *done
         const struct listed_key listed = {.key = key_copy_slice(&stored->key),
                                           .tag = stored->tag,
                                           .is_tombstone = stored->state == STORED_TOMBSTONE,
-                                          .has_size = true,
+                                          .has_size = !target.lists_no_sizes,
                                           .value_bytes = (uint32_t)stored->value.bytes};
         if (stored->shard == op->shard && key_has_prefix(listed.key, op->key) &&
             key_compare(listed.key, op->list.after) > 0 && (op->list.lists_deleted || !listed.is_tombstone))
@@ -578,6 +578,7 @@ static void note_problem(const struct areg_problem *problem, void *arg)
     static const char *const kinds[] = {"",     "unreadable", "damaged", "skipped", "plain",
                                         "kept", "pool",       "doubt",   "shard",   "instant"};
     (void)arg;
+    snprintf(target.problem_pool, sizeof target.problem_pool, "%s", problem->pool);
     text_append(target.problems, sizeof target.problems, "%s%s%.*s: %s\n", kinds[problem->kind],
                 problem->key ? " " : "", (int)problem->key_bytes, problem->key ? (const char *)problem->key : "",
                 problem->detail);

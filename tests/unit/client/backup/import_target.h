@@ -51,6 +51,7 @@ extern struct target {
     const char *own_pool;
     bool has_value_keys;
     bool answers_newest_first;
+    bool lists_no_sizes;
     uint64_t floor_z;
     uint64_t op_ns;             /* the time that each operation takes */
     uint64_t interrupting_tick; /* these two count from 1 in each call; 0: none */
@@ -63,7 +64,8 @@ extern struct target {
 
     /* Of the last call. */
     struct backup backup;
-    char problems[TARGET_TEXT_BYTES]; /* lines of the form "skipped KEY: DETAIL" */
+    char problems[TARGET_TEXT_BYTES];           /* lines of the form "skipped KEY: DETAIL" */
+    char problem_pool[POOL_NAME_BYTES_MAX + 1]; /* of the last problem */
     uint64_t tick_count;
     uint64_t allocation_count;
     unsigned op_count;

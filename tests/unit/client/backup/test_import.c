@@ -272,6 +272,7 @@ static void writes_run_together_as_far_as_the_link_allows(void **state)
     assert_int_equal(import_file(0), AREG_OK);
     assert_counts("values=800");
     assert_int_equal(target.backup.report.value_bytes, 800);
+    assert_int_equal(target.op_counts[CLIENT_GET], 0);
     assert_int_equal(target.running_count_max, BACKUP_WINDOW_COUNT);
     assert_int_equal(entry_count('r') + entry_count('d'), 2);
     assert_int_equal(import_file(KEEP), AREG_OK);
@@ -320,6 +321,12 @@ static void values_in_flight_stay_within_the_window(void **state)
         assert_int_equal(target.running_bytes_max, BACKUP_WINDOW_BYTES);
         assert_int_equal(writes.read_bytes, 0);
     }
+
+    /* A value that is larger than the window is read alone. */
+    const struct export_record put = {.kind = EXPORT_PUT, .key = text_slice("z")};
+    assert_true(writes_add_unless_log(&writes, &put, 0, BACKUP_WINDOW_BYTES + 1));
+    assert_true(writes_finish(&writes, UINT64_MAX));
+    assert_counts("values=21");
     buffer_unref(buffer);
 }
 
@@ -459,7 +466,24 @@ static void a_continued_import_skips_only_what_it_has_written_itself(void **stat
     assert_int_equal(report->resumed_count, count - 1);
     assert_int_equal(stored_at("k002")->state, STORED_VALUE);
 
+    /* The listing ends before the noted offset. */
+    interrupt_import(0);
+    for (size_t i = target.count; i-- > 0;) {
+        const struct slice key = key_copy_slice(&target.registers[i]->key);
+        if (!journal_owns(key) && key_compare(key, text_slice("k015")) >= 0)
+            target_drop(target.registers[i]);
+    }
+    assert_int_equal(import_file(0), AREG_OK);
+    assert_counts("values=85 resumed=15");
+
     /* A second interruption does not set the journal back. */
+    interrupt_import(0);
+    const uint64_t first_offset = journal_of("", FULL_ID, "").last.offset;
+    target.faults[0] = (struct fault){ON_WRITE, "@*", AREG_EFULL, .passed_count = 1};
+    assert_int_equal(import_file(0), AREG_EFULL);
+    assert_true(journal_of("", FULL_ID, "").last.offset >= first_offset);
+
+    /* Nor does it advance the journal while a write before the noted offset fails. */
     interrupt_import(0);
     const uint64_t offset = journal_of("", FULL_ID, "").last.offset;
     store_text("k001=other");
@@ -550,7 +574,7 @@ static void entries_leap_over_those_that_failed_imports_may_have_left(void **sta
 static void a_journal_vouches_for_the_earlier_writes_of_its_first_32_handles(void **state)
 {
     (void)state;
-    struct tag tags[JOURNAL_WRITER_COUNT_MAX + 1];
+    struct tag tags[JOURNAL_WRITER_COUNT_MAX + 8];
     target_open(POOL_PLAIN);
     for (uint64_t i = 0; i < COUNT_OF(tags); i++) {
         struct journal journal = journal_of("", FULL_ID, "");
@@ -592,6 +616,72 @@ static void a_journal_lies_in_a_pool_below_the_prefix(void **state)
     assert_int_equal(marked_count(), 6);
 }
 
+static void only_pools_that_the_prefix_reaches_need_a_compaction(void **state)
+{
+    (void)state;
+    for (char digit = '0'; digit < '4'; digit++) {
+        target_open(POOL_TRANSACTIONAL);
+        target_add_file_pool("b", "b/", POOL_TRANSACTIONAL);
+        target_add_file_pool("c", "c/", POOL_TRANSACTIONAL);
+        file_begin(FULL_ID, (struct export_header){.floor_z = 1}, (char[]){'b', '/', digit, 0});
+        file_end();
+        assert_int_equal(import_file(0), AREG_OK);
+        assert_said("pool compact b\n");
+        assert_string_equal(strchr(target.problems, '\n'), "\n");
+    }
+}
+
+static void a_restore_stays_open_after_a_denied_key_but_not_after_a_skipped_log(void **state)
+{
+    (void)state;
+    target_open(POOL_DECIDED);
+    store_text("L=a0(xy)");
+    file_of(FULL_ID, 0, "L=a0(x) k=1");
+    target.faults[0] = (struct fault){ON_WRITE, "k", .error = AREG_EACCES};
+    import_file(0);
+    assert_counts("skipped=2");
+    assert_complete("", FULL_ID, JOURNAL_RESTORES);
+    target.faults[0] = (struct fault){0};
+    assert_int_equal(import_file(0), AREG_ESTALE);
+    assert_complete("", FULL_ID, JOURNAL_RESTORED);
+}
+
+static void the_outcome_of_a_write_does_not_affect_the_one_a_window_later(void **state)
+{
+    (void)state;
+    const struct areg_backup_report *report = &target.backup.report;
+    /* A refused write and a repeated one, then two objects in their places, then registers in those. */
+    target_open(POOL_DECIDED);
+    target_add_pool("o", POOL_OBJECTS);
+    target_add_pool("p", POOL_PLAIN);
+    store_text("A=a0(x)");
+    file_begin(FULL_ID, full, "");
+    file_add_pool("o", POOL_OBJECTS, 0);
+    file.flags = EXPORT_DECIDED;
+    file_add_text("A=text B=1");
+    file.flags = 0;
+    add_keys(2, BACKUP_WINDOW_COUNT, put_of(1));
+    file_add_text("o:a={ab} o:b={ab}");
+    add_keys(0, BACKUP_WINDOW_COUNT, (struct export_record){.kind = EXPORT_PUT, .pool.name = "p"});
+    file_end();
+    target.faults[0] = (struct fault){ON_WRITE, "B", AREG_EMAYBE, .count = 1};
+    assert_int_equal(import_file(0), AREG_ESTALE);
+    assert_int_equal(report->skipped_count, 1);
+    assert_int_equal(report->value_count, 2 * BACKUP_WINDOW_COUNT + 1);
+
+    /* A kept value, then a new log in its place. */
+    target_open(POOL_DECIDED);
+    store_text("A=old");
+    file_begin(FULL_ID, full, "");
+    file_add_text("A=new");
+    add_keys(1, BACKUP_WINDOW_COUNT, put_of(1));
+    file_add_text("l=a0(x)");
+    file_end();
+    assert_int_equal(import_file(KEEP), AREG_OK);
+    assert_int_equal(report->kept_count, 1);
+    assert_int_equal(report->value_count, BACKUP_WINDOW_COUNT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -612,6 +702,9 @@ int main(void)
         cmocka_unit_test(entries_leap_over_those_that_failed_imports_may_have_left),
         cmocka_unit_test(a_journal_vouches_for_the_earlier_writes_of_its_first_32_handles),
         cmocka_unit_test(a_journal_lies_in_a_pool_below_the_prefix),
+        cmocka_unit_test(only_pools_that_the_prefix_reaches_need_a_compaction),
+        cmocka_unit_test(a_restore_stays_open_after_a_denied_key_but_not_after_a_skipped_log),
+        cmocka_unit_test(the_outcome_of_a_write_does_not_affect_the_one_a_window_later),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }

@@ -161,6 +161,7 @@ static void a_malformed_record_is_refused(void **state)
     (void)state;
     static const char *const rows[] = {
         "[1 'other",
+        "[6 'other bk [2 1 2 0 _ _",
         "[1 'end 0",
         "[2 'end 'text",
         "[4 'areg-export 1 b 0",
@@ -251,6 +252,15 @@ static void any_cut_is_reported_with_the_intact_part(void **state)
                            offsets[frame], after_keys[frame]);
         }
     }
+    const size_t cut = offsets[4] - 1;
+    file_damage(offsets[2]);
+    check_bytes(slice_borrow(file.bytes.at, cut));
+    assert_problem("damaged: cut at byte %zu: the end mark is missing; intact up to byte %zu, after the key a\n", cut,
+                   offsets[2]);
+    check_bytes(text_slice("This text is longer than the head of a frame."));
+    assert_problem("damaged: no export of areg, or cut or damaged at byte 0\n");
+
+    write_small_file(offsets);
     file_add_bytes(text_slice("x"));
     check_bytes(file.bytes);
     assert_problem("damaged: bytes follow the end mark at byte %zu, and are ignored, after the key c\n", offsets[5]);
@@ -542,6 +552,7 @@ static void a_check_lists_the_keys_and_sums_up_each_pool(void **state)
                         ":a value 3, :b deleted 0, :c deleted 0, :L value 57, :M value 57, :Q value 97, "
                         "l:k lost 0, l:z value 1, o:k value 10, s:k unchanged 0, t:L value 57, "
                         "u:L unchanged 0, v:k unchanged 0, v:l unchanged 0, w:k unchanged 0, w:l unchanged 0, ");
+    assert_string_equal(target.problem_pool, "l");
     assert_pool(0, "", 4, 3 + 3 * PART_BYTES + 5, 0);
     assert_pool(1, "e", 0, 0, 0);
     assert_pool(2, "o", 1, 10, 0);
@@ -639,6 +650,50 @@ static void a_file_may_name_more_pools_than_a_report_has(void **state)
     assert_counts("values=3");
 }
 
+static void further_incarnations_of_a_later_release_change_no_other_field(void **state)
+{
+    (void)state;
+    enum { COUNT = 1000 };
+    static struct export_record records[1 + COUNT * sizeof(uint64_t) / sizeof(struct export_record) + 1];
+    static const struct export_record untouched;
+    char words[4096];
+    snprintf(words, sizeof words, "[12 'areg-export 1 b 0 0 _ 0 0 0 0 b [4 ' 0 [%d", COUNT);
+    for (unsigned i = 0; i < COUNT + 1; i++)
+        text_append(words, sizeof words, " %d", i < COUNT ? 1 : 7);
+    assert_true(export_record_get(packed(words), &records[0]));
+    assert_int_equal(records[0].header.origin.restored_id, 7);
+    assert_memory_equal(&records[1], &untouched, sizeof untouched);
+}
+
+static void a_register_that_looks_like_an_object_counts_with_its_own_size(void **state)
+{
+    (void)state;
+    __attribute__((cleanup(slice_unref))) struct slice name =
+        name_encode(&(struct object_name){.has_manifest = true, .manifest.body = text_slice("body")});
+    file_begin(FULL_ID, full, "");
+    file_add((struct export_record){EXPORT_PUT, text_slice("k"), .value = name});
+    file_end();
+    assert_int_equal(check_bytes(file.bytes), AREG_OK);
+    assert_pool(0, "", 1, name.bytes, 0);
+}
+
+static void a_check_fails_if_it_is_interrupted_or_lacks_memory(void **state)
+{
+    (void)state;
+    const struct import_request part = {.selection.prefix = text_slice("z")};
+    file_of(FULL_ID, 0, "a=1");
+    assert_int_equal(target_check(file.bytes, part), AREG_ENOTFOUND);
+    for (target.interrupting_tick = target.tick_count; target.interrupting_tick > 0; target.interrupting_tick--)
+        assert_int_equal(target_check(file.bytes, part), AREG_ECANCELED);
+
+    begin_with_setup("[4 [1 [7 'all 'repl:3 1 'plain 8 0 b _ 0 bsettings");
+    file_end();
+    assert_int_equal(check_bytes(file.bytes), AREG_OK);
+    for (target.failing_allocation = target.allocation_count; target.failing_allocation > 0;
+         target.failing_allocation--)
+        assert_int_equal(check_bytes(file.bytes), AREG_ENOMEM);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -658,6 +713,9 @@ int main(void)
         TEST(keys_with_a_ttl_are_counted_by_their_days),
         TEST(the_set_up_tells_the_pools_of_the_cluster_file_apart),
         TEST(a_file_may_name_more_pools_than_a_report_has),
+        TEST(further_incarnations_of_a_later_release_change_no_other_field),
+        TEST(a_register_that_looks_like_an_object_counts_with_its_own_size),
+        TEST(a_check_fails_if_it_is_interrupted_or_lacks_memory),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }

@@ -45,6 +45,12 @@ static const struct import_case continued[] = {
     {"L=a1(y) L#a0=a0(x)!", "L#=b0(z)", "L=b0(z) L#a0=-", "values=1", .chain = FOLLOWS, .earlier_head = "a1(y)"},
     {"L=a1(y) L#a0=a0(x)!", "L#=-", "L=- L#a0=-", "deleted=1", .chain = FOLLOWS, .earlier_head = "a1(y)"},
     {"L=text L#a0=-", "L=other", "L=other L#a0=-", .counts = "values=1"},
+    {"L=text L#X=-", "L#X=x L=other", "L=other L#X=-", .counts = "values=1"},
+    /* An empty value is not the same as none. */
+    {"L= L#a0=-", "L=-", "L=- L#a0=-", .counts = "deleted=1"},
+    {"L#a0=-", "L=", "L= L#a0=-", .counts = "values=1"},
+    /* The head is lost, and the parts of the earlier export are intact. */
+    {"L=? L#a0=a0(x)!", "L#a0=~ L=a1(y)", "L=a1(y) L#a0=a0(x)!", "values=1 unchanged=1", .chain = FOLLOWS},
 };
 
 static void a_log_is_created_or_continued(void **state)
@@ -63,6 +69,11 @@ static const struct import_case trimmed[] = {
     /* A trim has come during the export. */
     {"L=- L#a0=-", "L#a0=a0(x)! L#a0=- L=a1(y)<1.1", "L=a1(y)<1.1 L#a0=-", .counts = "values=2"},
     {"", "L#a0=a0(x)! L#a0=- L=a1(y)<1.1", "L=a1(y)<1.1 L#a0=-", .counts = "values=2"},
+    {"L=a1(y) L#a0=-", "L#a0=a0(x)! L#a0=- L=a1(yz)<1.1", "L=a1(yz)<1.1 L#a0=-", .counts = "values=2"},
+    /* Only the cluster's former head needed this record. */
+    {"L=a0(XY) L#Y=-", "L#X=- L#Y=y L=a0(XYz)<0.1", "L=a0(XYz)<0.1 L#X=- L#Y=y", .counts = "values=2"},
+    /* Both sides have taken the same jobs. */
+    {"L=q:a1(y)<1.1 L#a0=-", "L#a0=- L=q:a1(yz)<1.1", "L=q:a1(yz)<1.1 L#a0=-", .counts = "values=1"},
     /* The cluster's later trim stays. */
     {"L=a0(xy)<0.1", "L=a0(xyz)", "L=a0(xyz)<0.1", .counts = "values=1"},
     {"L=a0(xy)<0.1", "L=a0(xyz)<0.2", "L=a0(xyz)<0.2", .counts = "values=1"},
@@ -110,6 +121,9 @@ static const struct import_case filled[] = {
      .counts = "values=2 kept=1", .flags = KEEP},
     {"L=a2(z)<1.1", "L#a0=a0(X)! L#a1=a1(WY)! L#W=w L#X=x L#Y=y L=a2(z)", "L=a2(z)<1.1 L#a1=a1(WY)! L#Y=y",
      .counts = "values=2 kept=1", .flags = KEEP},
+    /* A part that comes after a large record shows that the log needs another one. */
+    {"L=a1(z) L#a0=- L#X=- L#Y=-", "L#X=x L#a0=a0(Y)! L#Y=y L=a1(z)", "L=a1(z) L#a0=a0(Y)! L#X=- L#Y=y",
+     .counts = "values=2 kept=1"},
     {"L=a0(x)", "L#a0=a0(xy)! L=a1(z)", .counts = "kept=1", .flags = KEEP},
     {"L=text", "L#a0=a0(x)! L#X=x L=a1(y)", .counts = "kept=1", .flags = KEEP},
     {"L=b0(z)", "L#a0=a0(x)! L=a1(y)", .counts = "kept=1", .flags = KEEP},
@@ -148,6 +162,11 @@ static void so_can_one_that_lacks_memory_or_is_interrupted(void **state)
     run_with_hardship(cases, COUNT_OF(cases), HARDSHIP_MEMORY);
     run_with_hardship(cases, COUNT_OF(cases), HARDSHIP_TIMEOUT);
     run_with_hardship(&cases[3], 1, HARDSHIP_INTERRUPT);
+
+#define EIGHT_PARTS "L#a1=a1(x)! L#a2=a2(x)! L#a3=a3(x)! L#a4=a4(x)! L#a5=a5(x)! L#a6=a6(x)! L#a7=a7(x)! L#a8=a8(x)!"
+    const struct import_case many_holes = {"L=a9(z) L#a0=a0(x)!", EIGHT_PARTS " L=a9(z)",
+                                           "L=a9(z) L#a0=a0(x)! " EIGHT_PARTS, .flags = KEEP};
+    run_with_hardship(&many_holes, 1, HARDSHIP_MEMORY);
 }
 
 /* ---------------------------------------------------------------- logs that are skipped */
@@ -174,6 +193,7 @@ static void a_log_is_never_set_back_and_never_mixed_with_another(void **state)
          .earlier_head = "b1(y)"},
         {"L=a0(x) L#b0=b0(x)!", "L#=a0(xy)", NULL, "skipped=1", AREG_ESTALE, ANOTHER, .chain = FOLLOWS,
          .earlier_head = "b1(y)"},
+        {"L=a0(x) L#b0=b0(x)!", "L#=a0(x)", NULL, "skipped=1", AREG_ESTALE, ANOTHER, .chain = FOLLOWS},
         {"L=? L#b0=b0(x)!", "L#=-", NULL, "skipped=1", AREG_ESTALE, ANOTHER, .chain = FOLLOWS, .earlier_head = "b1(y)"},
         {"L=a0(x)", "L=text", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=a0(x)", "L=-", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
@@ -181,6 +201,9 @@ static void a_log_is_never_set_back_and_never_mixed_with_another(void **state)
         {"L=a1(y) L#a0=a0(x)!", "L=text", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=text L#X=-", "L#X=x L=a0(X)", NULL, "skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=q:a1(y)<1.1 L#a0=-", "L#a0=a0(x)! L#a1=a1(y)! L=q:a2(z)", NULL, "skipped=1", AREG_ESTALE, .said = AHEAD},
+        /* A skipped log still gets its missing records. */
+        {"L=a1(Y) L#a0=a0(x)!", "L#a0=a0(z)! L#Y=y L=a1(Y)", "L=a1(Y) L#a0=a0(x)! L#Y=y", "values=1 kept=1 skipped=1",
+         AREG_ESTALE, .said = ANOTHER},
         /* What the import has added to another log, or has brought back, is deleted again. */
         {"L=b0(z)", "L#a0=a0(x)! L=a1(y)", "L=b0(z) L#a0=-", "values=1 skipped=1", AREG_ESTALE, .said = ANOTHER},
         {"L=b0(z) L#X=x", "L#X=x L=a0(X)", NULL, "kept=1 skipped=1", AREG_ESTALE, .said = ANOTHER},
@@ -209,7 +232,13 @@ static void a_log_that_needs_an_earlier_export_is_skipped(void **state)
          .chain = FOLLOWS},
         {"L=q:a0(Xy)<0.1", "L#X=~ L=q:a0(Xyz)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS,
          .chain = FOLLOWS},
+        {"L=a0(x)", "L#a0=~ L=a1(z)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS, .chain = FOLLOWS},
+        {"L=a0(xy)<0.1", "L#a0=~ L=a1(z)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS, .chain = FOLLOWS},
         /* The first reason is reported. */
+        {"L=q:c1(y)<1.1", "L#a0=~ L#c0=c0(x)! L=q:c1(yz)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS,
+         .chain = FOLLOWS},
+        {"L=a0(x)<0.1", "L#Y=~ L#Z=z L=a0(xYZ)", "L=a0(x)<0.1 L#Z=w", "unchanged=1 skipped=1", AREG_ESTALE, IN_USE,
+         .chain = FOLLOWS, .faults = {{ON_WRITE, "L#Z", .meanwhile = "L#Z=w"}}},
         {"L=a0(x)", "L#a0=a0(y)! L#a1=~ L=a2(z)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, ANOTHER,
          .chain = FOLLOWS},
         /* The file has no value for the head. */
@@ -223,6 +252,12 @@ static void a_log_that_needs_an_earlier_export_is_skipped(void **state)
         {"L=a0(x)", "L#=~", NULL, "unchanged=1", .flags = FORCE, FOLLOWS_OTHER, "a0(x)", .prefix = "L"},
         {"L=b0(x)", "L#=~", NULL, "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, FORCE, FOLLOWS_OTHER, "a0(x)",
          .prefix = "L"},
+        /* Without a journal, --force vouches for the order. */
+        {"L=a0(xy)", "L#=~", NULL, "unchanged=1", .flags = FORCE, FOLLOWS_OTHER, "a0(x)", .prefix = "L",
+         .faults = {{ON_ALL, "L@*", AREG_EACCES}}},
+        /* The file has neither a log nor a value here, so the cluster's log is not examined. */
+        {"L=a0(xY) L#Z=z", "L=~old", NULL, "unchanged=1", .chain = FOLLOWS},
+        {"L=a0(xY) L#Z=z", "L=?", NULL, "unreadable=1", .said = "unreadable L"},
         {"L=a0(x) L#Y=y", "L#Y=- L=?", NULL, "unreadable=1", .said = "unreadable L: the export could not read it"},
     };
     RUN_CASES(cases);
@@ -259,6 +294,8 @@ static void encrypted_logs_are_compared_as_far_as_the_value_keys_allow(void **st
         {"L=e:a2(z) L#a0=e:a0(x)! L#a1=e:a1(y)!", "L#a1=e:a1(y)! L=e:a2(z)", .counts = "kept=2"},
         {"L=e:a2(z) L#a0=- L#a1=e:a1(y)!", "L#a1=~ L=e:a2(zw)", "L=e:a2(zw) L#a0=- L#a1=e:a1(y)!",
          "values=1 unchanged=1", .chain = FOLLOWS, .earlier_head = "e:a2(z)"},
+        {"L=e:a1(Y) L#a0=- L#Y=y", "L#a1=e:a1(Y)! L#Y=~ L=e:a2(z)", "L=e:a2(z) L#a0=- L#a1=e:a1(Y)! L#Y=y",
+         "values=2 unchanged=1", .chain = FOLLOWS, .earlier_head = "e:a1(Y)"},
         {"L#a0=e:a0(x)! L#a1=e:a1(y)!", "L#a1=e:a1(y)! L=e:a2(z)", NULL, "kept=1 skipped=1", AREG_ESTALE,
          .said = LATER_PARTS},
         {"L=e:a1(y) L#a0=e:a0(x)!", "L#=e:a1(y)", NULL, "skipped=1", AREG_ESTALE, .said = LATER_PARTS},
@@ -394,10 +431,19 @@ static void a_log_in_use_keeps_what_its_clients_write(void **state)
         {"", "L=a0(Xy)", "L=b0(z)", "values=1", .faults = {{ON_GET, "L", .passed_count = 2, .meanwhile = "L=b0(z)"}}},
         {"", "L#X=? L=a0(X)", "L=-", "values=1 unreadable=1", .said = "unreadable",
          .faults = {{ON_GET, "L", .passed_count = 1, .meanwhile = "L=-"}}},
+        {"L=a0(XY)", "L#Y=y L=a0(XY)", "L=a0(XY)<0.1 L#Y=y", "values=1 kept=1", .flags = KEEP,
+         .faults = {{ON_GET, "L", .passed_count = 1, .meanwhile = "L=a0(XY)<0.1"}}},
+        {"L=e:a0(X) L#X=x", "L#X=x L=e:a0(X)", "L=- L#X=-", "kept=2",
+         .faults = {{ON_GET, "L", .passed_count = 1, .meanwhile = "L=- L#X=-"}}},
+        /* A client has removed the log, and a compaction has dropped its tombstone. */
+        {"L=a0(x)", "L=a0(xy)", "", "skipped=1", AREG_ESTALE, IN_USE,
+         .faults = {{ON_WRITE, "L", .count = 1, .drops = true}}},
         /* A compaction is no client. */
         {"", "L=a0(x)", "L=a0(x)", "values=1", .faults = {{ON_WRITE, "L", .compacts = true}}},
         /* The listing shows a register whose write was abandoned. */
         {"L#X=x", "L#X=y L=a0(X)", "L=a0(X) L#X=y", "values=2", .faults = {{ON_GET, "L#X", .count = 1, .drops = true}}},
+        {"L=e:a0(X) L#X=x", "L#X=x L=e:a0(X)", "L=e:a0(X)", "kept=1 skipped=1", AREG_ECORRUPT,
+         "lacks 1 of the registers", KEEP, .faults = {{ON_GET, "L#X", .count = 1, .drops = true}}},
         {"L=a0(z) L#X=x", "L#X=y L=a0(zX)", "L=a0(z)", "kept=1", .flags = KEEP,
          .faults = {{ON_GET, "L#X", .count = 1, .drops = true}}},
         {"L=a0(z) L#X=x", "L#a0=a0(y)! L#X=y L=a1(X)", "L=a0(z)", "skipped=1", AREG_ESTALE, ANOTHER,
@@ -444,6 +490,72 @@ static void a_log_whose_head_is_damaged_is_skipped(void **state)
     assert_counts("values=2 damaged=1 skipped=1");
 }
 
+static void a_log_without_a_head_takes_no_record_of_the_next_log_or_pool(void **state)
+{
+    (void)state;
+    static const char *const rows[][3] = {
+        {"M=b0(Yz) M#Y=y", "L#X=x M#Y=- M=b0(Yz)<0.1", "L#X=x M=b0(Yz)<0.1 M#Y=-"},
+        {"", "L#X=x p:L#Y=y p:L=a0(Y)", "L#X=x p:L=a0(Y) p:L#Y=y"},
+        {"", "L#X=x p:L=a0(y)", "L#X=x p:L=a0(y)"},
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        target_open(POOL_DECIDED);
+        target_add_pool("p", POOL_DECIDED);
+        store_text(rows[i][0]);
+        file_of(FULL_ID, 0, rows[i][1]);
+        assert_int_equal(import_file(0), AREG_ESTALE);
+        assert_said("skipped L: the head of this log is in the damaged part");
+        assert_stored(rows[i][2]);
+    }
+}
+
+static void a_head_is_kept_also_if_the_listing_has_no_sizes(void **state)
+{
+    (void)state;
+    target_open(POOL_DECIDED);
+    target.lists_no_sizes = true;
+    store_text("L=a0(x)");
+    file_begin(FULL_ID, (struct export_header){0}, "");
+    file.flags = EXPORT_DECIDED;
+    file_add_text("A=1 L=text");
+    file_end();
+    assert_int_equal(import_file(0), AREG_ESTALE);
+    assert_stored("A=1 L=a0(x)");
+}
+
+static void a_value_under_a_key_that_no_log_can_have_is_overwritten(void **state)
+{
+    (void)state;
+    const struct slice key = slice_borrow("a\0b", 3);
+    __attribute__((cleanup(slice_unref))) struct slice earlier = value_of_text("a0(x)");
+    target_open(POOL_DECIDED);
+    const struct stored *stored = target_write(target_shard("", key), key, STORED_VALUE, value_of_text("a0(xy)"));
+    file_begin(FULL_ID, (struct export_header){0}, "");
+    file_add((struct export_record){EXPORT_PUT, key, .flags = EXPORT_DECIDED, .value = earlier});
+    file_end();
+    assert_int_equal(import_file(0), AREG_OK);
+    assert_true(slice_equal(stored->value, earlier));
+}
+
+static void an_encrypted_value_that_is_too_large_for_a_head_is_overwritten(void **state)
+{
+    (void)state;
+    const struct slice key = text_slice("k");
+    size_t bytes = LOG_HEADER_BYTES;
+    while (is_size_of_part(bytes))
+        bytes *= 2;
+    struct buffer *plain = buffer_create(bytes);
+    memset(buffer_at(plain), 0, bytes);
+    target_open(POOL_DECIDED);
+    target_write(target_shard("", key), key, STORED_VALUE, sealed_with('e', slice_of(plain, 0, bytes)));
+    file_begin(FULL_ID, (struct export_header){0}, "");
+    file.flags = EXPORT_DECIDED;
+    file_add_text("k=1");
+    file_end();
+    assert_int_equal(import_file(0), AREG_OK);
+    assert_stored("k=1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -461,6 +573,10 @@ int main(void)
         cmocka_unit_test(a_log_in_use_keeps_what_its_clients_write),
         cmocka_unit_test(faults_skip_a_log_or_fail_the_import),
         cmocka_unit_test(a_log_whose_head_is_damaged_is_skipped),
+        cmocka_unit_test(a_log_without_a_head_takes_no_record_of_the_next_log_or_pool),
+        cmocka_unit_test(a_head_is_kept_also_if_the_listing_has_no_sizes),
+        cmocka_unit_test(a_value_under_a_key_that_no_log_can_have_is_overwritten),
+        cmocka_unit_test(an_encrypted_value_that_is_too_large_for_a_head_is_overwritten),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }

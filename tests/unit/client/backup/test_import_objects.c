@@ -71,6 +71,8 @@ static void an_object_that_cannot_be_written_whole_is_reported(void **state)
         {"o:k=?", "o:k={ab}", NULL, "", AREG_EFULL, "cannot write k", KEEP, .faults = {{ON_WRITE, "o:k", AREG_EFULL}}},
         {"o:k=?", "o:k={ab}", NULL, "skipped=1", AREG_ECORRUPT, "skipped k", KEEP,
          .faults = {{ON_WRITE, "o:k", AREG_EACCES}}},
+        {"", "o:k={ab} o:l={ab}", "o:l={ab}", "values=1 skipped=1", AREG_EACCES, "skipped k", KEEP,
+         .faults = {{ON_ALL, "o:k", AREG_EACCES}}},
         /* In a part of a file. */
         {"o:k={ab}", "o:k=~old", NULL, "unchanged=1", .chain = FOLLOWS, .prefix = "k"},
         {"o:k=junk", "o:k=~old", "o:k=-", "unchanged=1 skipped=1", AREG_ECORRUPT, ONLY_EARLIER, .chain = FOLLOWS,
@@ -189,6 +191,8 @@ static void an_object_is_imported_only_into_its_own_bucket(void **state)
         {BUCKET "{}O1", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, OTHER_BUCKET, .prefix = "abc/"},
         {BUCKET "{}B2", "o:abc/j={ab}O1 o:abc/k={abcde}O1 o:abc/l={ab}O2 o:abd/k={ab}O2", BUCKET "{}B2 o:abc/l={ab}O2",
          "values=1 skipped=3", AREG_ESTALE, "skipped abc/j|skipped abd/k", .flags = KEEP},
+        {BUCKET "{}e:B2", "o:abc/k={ab}f:O1", NULL, "", AREG_ESTALE, OTHER_BUCKET, .prefix = "abc/",
+         .has_value_keys = true},
         /* These are no objects of S3, or the file has their bucket. */
         {"", "o:a/k={ab}O1 o:abc={ab}O1 o:abc/j=- o:abc/k={ab}text", "o:a/k={ab}O1 o:abc={ab}O1 o:abc/k={ab}text",
          "values=3 deleted=1", .prefix = "a"},
@@ -241,6 +245,8 @@ static void a_bucket_replaces_another_one_only_with_the_whole_file(void **state)
         {BUCKET "{}B2", BUCKET "{}B1~old", NULL, "", AREG_ESTALE, "another bucket named", FORCE, FOLLOWS,
          .bucket = "abc"},
         {"o:.buckets/a={}B2", "o:.buckets/a={}B1", "o:.buckets/a={}B1", "values=1", .prefix = "."},
+        {BUCKET "{}B1", BUCKET "-", BUCKET "-", .counts = "deleted=1"},
+        {"", BUCKET "{}B1", NULL, "", AREG_ESTALE, "out of order", .chain = FOLLOWS_OTHER, .bucket = "abc"},
         {BUCKET "{}e:B2", BUCKET "{}e:B1", BUCKET "{}e:B1", .counts = "values=1"},
         {BUCKET "{old}e:B1", BUCKET "{new}e:B1", BUCKET "{new}e:B1", "values=1", .bucket = "abc"},
         {BUCKET "{}e:B2", BUCKET "{}e:B1", NULL, "", AREG_ESTALE, "another bucket named", .bucket = "abc"},
@@ -263,6 +269,82 @@ static void a_bucket_needs_only_the_object_pools(void **state)
     assert_false(shard_is_genesis(target.registers[0]->shard));
 }
 
+static void begin_objects(void)
+{
+    target_open(POOL_PLAIN);
+    target_add_pool("o", POOL_OBJECTS);
+    file_begin(FULL_ID, (struct export_header){0}, "");
+    file_add_pool("o", POOL_OBJECTS, 0);
+}
+
+static void an_object_is_named_if_the_file_is_cut_before_its_pieces(void **state)
+{
+    (void)state;
+    begin_objects();
+    file_add_text("o:k={________}");
+    assert_int_equal(import_file(0), AREG_ECORRUPT);
+    assert_said(LACKS_PIECES);
+    assert_counts("damaged=1 skipped=1");
+}
+
+static void an_interrupted_import_counts_only_objects_that_it_has_written(void **state)
+{
+    (void)state;
+    enum areg_error error = AREG_ECANCELED;
+    for (uint64_t tick = 1; error == AREG_ECANCELED; tick++) {
+        begin_objects();
+        file_add_text("o:k={ab}");
+        file_end();
+        target.interrupting_tick = tick;
+        error = import_file(0);
+        if (target.backup.report.value_count > 0)
+            assert_stored("o:k={ab}");
+    }
+    assert_int_equal(error, AREG_OK);
+}
+
+static void a_continued_import_checks_unchanged_objects_again(void **state)
+{
+    (void)state;
+    begin_objects();
+    target_add_pool("p", POOL_PLAIN);
+    store_text("o:k={abcdefgh}");
+    file_add_pool("p", POOL_PLAIN, 0);
+    file_add_text("o:k=~old p:z=1");
+    file_end();
+    target.faults[0] = (struct fault){ON_WRITE, "z", AREG_EFULL, .count = 1};
+    assert_int_equal(import_file(KEEP), AREG_EFULL);
+    target.faults[0] = (struct fault){0};
+    store_text("o:k={zbcd____}");
+    assert_int_equal(import_file(KEEP), AREG_ECORRUPT);
+    assert_counts("values=1 unchanged=1 skipped=1");
+}
+
+/* Encryption would have made the piece larger than the table says. */
+static void a_plain_piece_that_looks_encrypted_enters_another_pool(void **state)
+{
+    (void)state;
+    __attribute__((cleanup(slice_unref))) struct slice piece = value_of_text("e:efgh");
+    const uint64_t bytes = 2 * piece.bytes;
+    __attribute__((cleanup(slice_unref))) struct slice table =
+        table_encode((uint32_t)piece.bytes, &(struct areg_part){.bytes = bytes}, 1);
+    __attribute__((cleanup(slice_unref))) struct slice body =
+        object_body_encode(&(struct object_body){.bytes = bytes, .table = table});
+    __attribute__((cleanup(slice_unref))) struct slice name = name_encode(&(struct object_name){
+        .has_manifest = true, .manifest = {.id = {{1}}, .bytes = bytes, .table = table, .body = body}});
+    target_open(POOL_PLAIN);
+    target_add_pool("o", POOL_OBJECTS);
+    target.own_pool = "o";
+    file_begin(FULL_ID, (struct export_header){.pool = "x"}, "");
+    file_add_pool("x", POOL_OBJECTS, 0);
+    for (uint32_t i = 0; i < 3; i++)
+        file_add((struct export_record){i > 0 ? EXPORT_PIECE : EXPORT_PUT, text_slice("nk"), .pool.name = "x",
+                                        .flags = EXPORT_OBJECTS, .base = {i > 0, i}, .value = i > 0 ? piece : name});
+    file_end();
+    assert_int_equal(import_file(0), AREG_OK);
+    assert_counts("values=1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -276,6 +358,10 @@ int main(void)
         cmocka_unit_test(a_bucket_is_read_once_for_all_its_objects),
         cmocka_unit_test(a_bucket_replaces_another_one_only_with_the_whole_file),
         cmocka_unit_test(a_bucket_needs_only_the_object_pools),
+        cmocka_unit_test(an_object_is_named_if_the_file_is_cut_before_its_pieces),
+        cmocka_unit_test(an_interrupted_import_counts_only_objects_that_it_has_written),
+        cmocka_unit_test(a_continued_import_checks_unchanged_objects_again),
+        cmocka_unit_test(a_plain_piece_that_looks_encrypted_enters_another_pool),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }

@@ -48,6 +48,9 @@ static void run_pool_case(const struct pool_case *row)
         assert_string_equal(target.problems, "");
     if (row->error && strstr(target.backup.report.detail, "nothing was written"))
         assert_int_equal(target.count, 0);
+    assert_null(strstr(target.backup.report.detail, "areg-reconfig restore")); /* These files have no set-up. */
+    if (row->only_pool && row->pools[0] && !row->own_pool)
+        assert_int_equal(journal_of("", FULL_ID, "").last.id, 0);
     if (row->mode)
         assert_complete(row->own_pool ? row->own_pool : "p", FULL_ID, row->mode);
 }
@@ -209,6 +212,9 @@ static void a_part_is_sought_only_in_the_pool_of_the_client(void **state)
                      AREG_ENOTFOUND);
     assert_int_equal(target_import(file.bytes, (struct import_request){.selection.prefix = text_slice("b")}), AREG_OK);
     assert_stored("p:b=3");
+    /* A check has no cluster, so it covers all pools. */
+    assert_int_equal(target_check(file.bytes, (struct import_request){.selection.prefix = text_slice("b")}), AREG_OK);
+    assert_counts("values=2");
 }
 
 static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description(void **state)
@@ -227,6 +233,42 @@ static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lac
     }
 }
 
+static void damage_does_not_keep_intact_records_from_the_pool_of_the_client(void **state)
+{
+    (void)state;
+    /* The description of an object pool is damaged; or the first record of a pool that gets another name. */
+    for (unsigned is_object = 0; is_object < 2; is_object++) {
+        target_open(POOL_PLAIN);
+        target_add_pool("p", is_object ? POOL_OBJECTS : POOL_PLAIN);
+        target.own_pool = "p";
+        file_begin(FULL_ID, is_object ? full : (struct export_header){.pool = "x"}, "");
+        if (!is_object)
+            file_add_pool("x", POOL_PLAIN, 0);
+        const size_t offset = file.bytes.bytes;
+        if (is_object)
+            file_add_pool("p", POOL_OBJECTS, 0);
+        file_add_text(is_object ? "p:k={ab}" : "x:j=1 x:k=2");
+        file_end();
+        file_damage(offset);
+        assert_int_equal(import_file(0), AREG_ECORRUPT);
+        assert_stored(is_object ? "p:k={ab}" : "p:k=2");
+    }
+}
+
+static void a_timeout_is_no_reason_to_advise_the_creation_of_a_pool(void **state)
+{
+    (void)state;
+    target_open(POOL_PLAIN);
+    target_add_pool("p", POOL_PLAIN);
+    target.own_pool = "p";
+    file_begin(FULL_ID, full, "");
+    file_add_pool("p", POOL_PLAIN, 0);
+    file_end();
+    target.faults[0] = (struct fault){1 << CLIENT_FIND_POOL, "*", .error = AREG_EUNAVAIL};
+    assert_int_equal(import_file(0), AREG_EUNAVAIL);
+    assert_string_equal(target.problems, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -237,6 +279,8 @@ int main(void)
         cmocka_unit_test(missing_shards_count_only_in_the_pools_that_are_imported),
         cmocka_unit_test(a_part_is_sought_only_in_the_pool_of_the_client),
         cmocka_unit_test(a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description),
+        cmocka_unit_test(damage_does_not_keep_intact_records_from_the_pool_of_the_client),
+        cmocka_unit_test(a_timeout_is_no_reason_to_advise_the_creation_of_a_pool),
     };
     return cmocka_run_group_tests(tests, NULL, free_all);
 }
