@@ -19,6 +19,6 @@ foreach(name malloc calloc realloc free client_cluster port_await_cluster client
         machine_listed_keys settings_register_read settings_register_read_copies)
     target_link_options(test_export_stage INTERFACE LINKER:--wrap=${name})
 endforeach()
-foreach(test export export_logs instant parts)
+foreach(test export export_logs export_races instant parts)
     target_link_libraries(test_client_backup_${test} PRIVATE test_export_stage)
 endforeach()

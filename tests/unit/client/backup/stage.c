@@ -177,6 +177,7 @@ static enum areg_error read_settings(struct cluster_settings *settings)
         struct settings_field field = cluster_settings_get(settings, i, NULL);
         snprintf(field.value, sizeof field.value, "%s", values[i] ? values[i] : "");
         error = values[i] ? cluster_settings_put(settings, &field) : AREG_OK;
+        settings->serial += values[i] != NULL;
     }
     return error;
 }
@@ -368,11 +369,12 @@ static enum areg_error begin_call(struct backup *backup, const struct areg_call_
                                   const struct list_options *shards, struct machine **call, const char **detail)
 {
     assert_true(request->kind == AREG_CALL_LIST && shards->lists_deleted && !backup->error);
+    assert_true(shards->shard_count == 0 || map_pool_of_shard(stage.map, shards->shard_first));
     *detail = "out of memory";
     struct running_listing *listing = calloc(1, sizeof *listing);
-    *call = listing ? &listing->machine : NULL;
     if (!listing)
         return AREG_ENOMEM;
+    *call = &listing->machine;
     key_copy_set(&listing->prefix, slice_borrow(request->key, request->key_bytes));
     key_copy_set(&listing->after, slice_borrow(request->data, request->data_bytes));
     listing->options = *shards;
@@ -474,7 +476,9 @@ static void answer(struct flight flight)
     const struct request *request = &flight.request;
     const bool was_own = stage_own_memory(true);
     reply = (struct reply){.kind = request->kind, .phase = request->phase, .status = stage.hosts[flight.host].status};
-    if (request->kind == MESSAGE_HELLO)
+    if (reply.status == REPLY_VERSION)
+        reply.hello.is_too_old = stage.hosts[flight.host].is_too_old;
+    else if (request->kind == MESSAGE_HELLO)
         reply.hello.incarnation = UINT64_MAX - flight.host;
     else if (request->kind != MESSAGE_WATCH)
         reply.status = REPLY_DENIED;

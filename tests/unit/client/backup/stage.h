@@ -59,6 +59,7 @@ struct stage_key {
 
 struct stage_host {
     bool is_silent;
+    bool is_too_old;
     enum reply_status status; /* of its replies */
     uint64_t delay_ns;
     struct proof proof;
@@ -191,6 +192,7 @@ void stage_drop_keys(void);
 
 struct stage_request {
     const char *prefix;
+    bool is_below_prefix; /* the prefix includes its zero byte */
     const char *pool;
     const char *own_pool;
     const struct exported *since;

@@ -359,7 +359,8 @@ static void run_export(const struct stage_request *request, struct exported *exp
                              .salvage = source_of(request->salvage, &sources[0]),
                              .former = source_of(request->former, &sources[1])};
     const struct export_request own = {
-        .prefix = slice_borrow(request->prefix, request->prefix ? strlen(request->prefix) : 0),
+        .prefix =
+            slice_borrow(request->prefix, request->prefix ? strlen(request->prefix) + request->is_below_prefix : 0),
         .pool = request->pool,
         .earlier = source_of(request->since, &sources[2]),
         .earlier_again = request->is_consistent ? source_of(request->since, &sources[3]) : NULL,

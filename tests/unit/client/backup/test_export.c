@@ -6,6 +6,7 @@
 #include "client/backup/listing.h"
 #include "client/backup/writer.h"
 #include "codec/checksum.h"
+#include "core/base/array.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -279,6 +280,8 @@ static void an_interrupted_export_is_continued_with_the_values_that_still_have_t
         assert_file(next, "a=1 b=8 d=9 e=4 g=5 t=6 p:a=7", "");
         assert_true(next->report.resumed_count == 4 && record_of(next, "t")->ttl_ms == 5);
         assert_int_equal(stage_key("a")->get_count + stage_key("e")->get_count + stage_key("p:a")->get_count, 0);
+        assert_true(tag_equal(record_of(next, "a")->tag, stage_key("a")->tag));
+        assert_false(record_of(next, "b")->flags & EXPORT_IN_LOG);
         assert_int_equal(EXPORT(.since = next, .salvage = next)->report.resumed_count, 0);
         assert_file(EXPORT(.salvage = EXPORT(.since = next)), next->text, "");
     }
@@ -380,6 +383,26 @@ static void a_deleted_pool_gets_a_deletion_for_each_key_once(void **state)
     assert_string_equal(EXPORT(.since = second)->pools, "p+ q");
 }
 
+static void an_earlier_export_may_not_lead_to_more_pools_than_a_file_can_have(void **state)
+{
+    (void)state;
+    stage_open(POOL_PLAIN);
+    struct exported *first = EXPORT(0);
+    const struct pool *live = &stage_add_pool("p", POOL_PLAIN, 1)->pool;
+    for (unsigned i = 0; i < EXPORT_POOL_COUNT_MAX; i++) {
+        struct export_record record = {.kind = EXPORT_POOL, .pool = {.code = live->code, .shard_count = 1}};
+        snprintf(record.pool.name, sizeof record.pool.name, "d%03u", i);
+        assert_true(array_grow((void **)&first->records, i, &first->record_room, sizeof record));
+        first->records[first->record_count++] = record;
+        if (first->record_count == EXPORT_POOL_COUNT_MAX - 1) {
+            stage_rewrite(first);
+            assert_int_equal(EXPORT(.since = first)->record_count, EXPORT_POOL_COUNT_MAX);
+        }
+    }
+    stage_rewrite(first);
+    assert_fails(EXPORT(.since = first), AREG_EINVAL, "has the pool d127");
+}
+
 static void a_chain_never_drops_a_pool_or_changes_its_kind(void **state)
 {
     (void)state;
@@ -416,6 +439,8 @@ static void a_pool_that_the_clients_key_may_not_read_is_left_out_of_a_full_expor
     stage.port.is_secure = true;
     assert_file(EXPORT(.prefix = "a"), "a=1 p:a=4", "pool");
     assert_fails(EXPORT(.prefix = "a", .since = all), AREG_EINVAL, "use a key that may read the pool");
+    stage_do("#%d", MAP_SHARD);
+    assert_fails(EXPORT(.prefix = "a", .since = all, .is_partial = true), AREG_EINVAL, "use a key that may read");
 }
 
 static void the_header_has_the_highest_floor_of_the_pools_with_tokens(void **state)
@@ -547,6 +572,7 @@ static void without_a_copy_of_the_map_only_a_silent_shard_explains_its_silence(v
     assert_file(EXPORT(.is_partial = true), "a=1", "shard@.map");
     stage_do("#1");
     assert_file(EXPORT(.is_partial = true), "a=1", "shard@second");
+    assert_file(EXPORT(.is_partial = true, .prefix = "a"), "a=1", "shard@.map");
     stage.map_expected_ns = 1;
     assert_file(EXPORT(.is_partial = true), "a=1", "shard@second shard@.map");
 }
@@ -697,6 +723,9 @@ static void whichever_step_fails_no_incomplete_file_is_committed(void **state)
     stage_do("e=7");
     stage_fail_each_step((struct stage_request){.since = first, .salvage = second, .former = second}, NULL);
     stage_fail_each_step((struct stage_request){.own_pool = "p"}, NULL);
+    stage_open(POOL_PLAIN);
+    stage.done_restore = "abc"; /* The set-up then has settings. */
+    stage_fail_each_step((struct stage_request){0}, NULL);
 }
 
 int main(void)
@@ -716,6 +745,7 @@ int main(void)
         ON_STAGE(values_of_every_size_pass_the_writers_buffer),
         ON_STAGE(an_export_has_all_ready_pools_by_their_names_or_the_chosen_one),
         ON_STAGE(a_deleted_pool_gets_a_deletion_for_each_key_once),
+        ON_STAGE(an_earlier_export_may_not_lead_to_more_pools_than_a_file_can_have),
         ON_STAGE(a_chain_never_drops_a_pool_or_changes_its_kind),
         ON_STAGE(a_pool_that_the_clients_key_may_not_read_is_left_out_of_a_full_export),
         ON_STAGE(the_header_has_the_highest_floor_of_the_pools_with_tokens),

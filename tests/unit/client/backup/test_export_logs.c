@@ -89,6 +89,13 @@ static void a_key_that_becomes_a_log_or_follows_many_keys_below_its_name_is_foun
     const struct exported *next = EXPORT(.since = first);
     assert_contains(next->text, "=k l/r1 =l l/a0=1");
     assert_contains(next->text, "l/a99=1 =m/p0 =m");
+    for (const struct export_record *record = next->records; record < next->records + next->record_count; record++)
+        assert_false(record->kind == EXPORT_PUT && record->key.at[2] == 'a' && (record->flags & EXPORT_IN_LOG));
+    open_for_logs(WITHOUT_KEYS);
+    stage_do("k=@0");
+    first = EXPORT(0);
+    stage_do("k/r1");
+    assert_file(EXPORT(.since = first), "k/r1 =k", "");
 }
 
 static void hide_inner_registers_at_first(struct listed_key *listed)
@@ -115,12 +122,81 @@ static void a_log_is_whole_although_the_listing_was_too_early_for_its_inner_regi
     }
 }
 
+static void an_encrypted_head_is_compared_with_a_listing_that_is_later_than_its_read(void **state)
+{
+    (void)state;
+    open_for_logs(WITHOUT_KEYS);
+    stage_do("a=@0 l=@0:1 l/r1");
+    stage.on_list = hide_inner_registers_at_first;
+    assert_file(EXPORT(0), "a=@0 l/r1 l=@0", "");
+}
+
+static void a_prefix_below_a_name_exports_parts_like_other_registers(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"l", "~l"};
+    for (unsigned i = 0; i < 2; i++) {
+        char prefix[AREG_KEY_BYTES_MAX] = "";
+        char wanted[16];
+        open_for_logs(PLAIN);
+        stage_do("%s=@1 %s/p0", names[i], names[i]);
+        memcpy(prefix, stage_key(names[i])->key.at, stage_key(names[i])->key.bytes);
+        snprintf(wanted, sizeof wanted, "%s/p0", names[i]);
+        assert_file(EXPORT(.prefix = prefix, .is_below_prefix = true), wanted, "");
+    }
+}
+
+static void one_look_at_the_head_decides_for_all_parts_of_a_long_name(void **state)
+{
+    (void)state;
+    open_for_logs(PLAIN);
+    stage_do("~l=@2 ~l/p0 ~l/p1");
+    stage_key("~l")->tag.w = 0; /* A value may have a floor tag, too. */
+    assert_file(EXPORT(0), "~l/p0 ~l/p1 ~l=@2", "");
+    assert_int_equal(stage_key("~l")->stat_count, 1);
+}
+
+static void an_earlier_export_lends_a_log_only_its_own_records(void **state)
+{
+    (void)state;
+    open_for_logs(PLAIN);
+    stage_do("k=@1 k/p0 l=@1 l/p0 l/x=1");
+    struct exported *first = EXPORT(0);
+    stage_do("j=1");
+    struct exported *next = EXPORT(.since = first);
+    assert_file(next, "j=1 =k/p0 =k =l/p0 =l =l/x", "");
+    assert_false(record_of(next, "j")->flags & EXPORT_IN_LOG);
+    record_of(next, "k/p0")->size = (struct export_size){0};
+    record_of(next, "l/x")->flags |= EXPORT_IN_LOG;
+    struct export_record *head = record_of(next, "k");
+    buffer_unref(head->key.owner);
+    memmove(head, head + 1, (size_t)(next->records + --next->record_count - head) * sizeof *head);
+    stage_rewrite(next);
+    const struct exported *last = EXPORT(.since = next);
+    assert_file(last, "=j =k/p0 k=@1 =l/p0 =l =l/x", "");
+    assert_false(record_of(last, "k/p0")->size.is_known || (record_of(last, "l/x")->flags & EXPORT_IN_LOG));
+}
+
+static void each_log_of_a_deleted_pool_is_deleted_as_a_log(void **state)
+{
+    (void)state;
+    open_for_logs(PLAIN);
+    struct map_pool *pool = stage_add_pool("p", POOL_DECIDED, 1);
+    stage_do("p:k=@1 p:k/p0 p:l=@1 p:l/p0");
+    const struct exported *first = EXPORT(0);
+    pool->state = POOL_DELETING;
+    const struct exported *next = EXPORT(.since = first);
+    assert_file(next, "-p:k/p0 -p:k -p:l/p0 -p:l", "");
+    assert_true(record_of(next, "p:l/p0")->flags & record_of(next, "p:l")->flags & EXPORT_IN_LOG);
+}
+
 static void in_a_plain_pool_only_inner_registers_below_a_short_name_make_a_log(void **state)
 {
     (void)state;
     stage_open(POOL_PLAIN);
     stage_do("l=@2 m/p0 ~n/p0");
     assert_file(EXPORT(0), "l=@2 m/p0 ~n/p0", "");
+    assert_file(EXPORT(.since = EXPORT(0)), "=l =m/p0 =~n/p0", "");
     stage_do("l/r1");
     assert_file(EXPORT(.prefix = "l", .since = EXPORT(.prefix = "l")), "=l/r1 ?l/p0 ?l/p1 =l", "unreadable:l@first");
     stage_do("!l/r1");
@@ -193,6 +269,7 @@ static void a_log_is_exported_as_of_one_read_of_its_head(void **state)
         {"l/p2=@2:3. l/r3 l=@3:.:2", "", "l/p2 l=@3", "l/p2 l/r3 l=@3"},
         /* Another log of the same name. */
         {"l/q0=%0:3 l/r3 l=%1", "", "l/q0 l/r3 l=%1", "l/q0 l/r3 l=%1"},
+        {"l/q0 l/q1 l=%2", "", "l/q0 l/q1 l=%2", "l/q0 l/q1 l=%2"},
         {"-l", "", "-l", "-l"},
     };
     for (unsigned i = 0; i < 2 * sizeof cases / sizeof cases[0]; i++) {
@@ -235,7 +312,9 @@ static void a_listed_register_that_a_compaction_drops_before_its_read_is_deleted
         stage.floor_z[0] = has_floor;
         stage_do("l=@0 l/r1 l/r2");
         stage_after("l/r1", 1, "!l/r2");
-        assert_file(EXPORT(0), has_floor ? "l/r1 -l/r2 l=@0" : "l/r1 l=@0", "");
+        const struct exported *exported = EXPORT(0);
+        assert_file(exported, has_floor ? "l/r1 -l/r2 l=@0" : "l/r1 l=@0", "");
+        assert_true(!has_floor || tag_equal(record_of(exported, "l/r2")->tag, (struct tag){1, 0}));
     }
 }
 
@@ -397,6 +476,18 @@ static void parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_he
     }
 }
 
+static void a_log_is_compared_only_with_its_own_records_in_the_former_file(void **state)
+{
+    (void)state;
+    open_for_logs(WITHOUT_KEYS);
+    stage_do("k=@0:7 k/r7 l=@1 l/p0");
+    const struct exported *whole = EXPORT(0);
+    stage_do("!k !k/r7");
+    assert_file(EXPORT(.former = whole), "l/p0 l=@1", "");
+    stage_do("j/p0 !l");
+    assert_contains(EXPORT(.former = whole)->why_kept, "has the missing head");
+}
+
 static void parts_whose_head_is_in_a_missing_shard_get_no_warning(void **state)
 {
     (void)state;
@@ -491,6 +582,13 @@ static void replace_faster(struct stage_key *key)
         stage_do("-o:a/d%u.0 o:a=&%u.1", count, count + 1);
 }
 
+static void delete_at_last_try(struct stage_key *key)
+{
+    replace_faster(key);
+    if (key == stage_key("o:a") && key->get_count == 4)
+        stage_do("-o:a");
+}
+
 static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_its_next_state(void **state)
 {
     (void)state;
@@ -518,6 +616,9 @@ static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_it
     const struct exported *exported = EXPORT(0);
     assert_file(exported, "o:a o:a o:a o:a ?o:a", "unreadable:a@o");
     assert_contains(exported->details, "replaced and collected faster");
+    stage_do("o:a=&1.1");
+    stage.on_read = delete_at_last_try;
+    assert_file(EXPORT(0), "o:a o:a o:a o:a -o:a", "");
 }
 
 static void an_interrupted_export_is_continued_inside_an_object(void **state)
@@ -526,6 +627,7 @@ static void an_interrupted_export_is_continued_inside_an_object(void **state)
     open_for_objects("o:a=&1.3 o:b=&2 o:c=&3.2 o:d=&4.3 o:e=&5.1");
     struct exported *left = EXPORT(0);
     record_of(left, "o:d")[2].base.checksum = 9; /* The second piece of d is lost. */
+    record_of(left, "o:d")[2].value = record_of(left, "o:d")[3].value;
     stage_rewrite(left);
     stage_do("o:c=&6.2");
     const struct exported *next = EXPORT(.salvage = left);
@@ -632,6 +734,11 @@ int main(void)
         ON_STAGE(an_incremental_export_reads_only_the_new_registers_of_a_log),
         ON_STAGE(a_key_that_becomes_a_log_or_follows_many_keys_below_its_name_is_found),
         ON_STAGE(a_log_is_whole_although_the_listing_was_too_early_for_its_inner_registers),
+        ON_STAGE(an_encrypted_head_is_compared_with_a_listing_that_is_later_than_its_read),
+        ON_STAGE(a_prefix_below_a_name_exports_parts_like_other_registers),
+        ON_STAGE(one_look_at_the_head_decides_for_all_parts_of_a_long_name),
+        ON_STAGE(an_earlier_export_lends_a_log_only_its_own_records),
+        ON_STAGE(each_log_of_a_deleted_pool_is_deleted_as_a_log),
         ON_STAGE(in_a_plain_pool_only_inner_registers_below_a_short_name_make_a_log),
         ON_STAGE(an_interrupted_export_is_continued_inside_a_log),
         ON_STAGE(a_log_is_exported_as_of_one_read_of_its_head),
@@ -643,6 +750,7 @@ int main(void)
         ON_STAGE(a_hole_in_a_long_queue_or_in_a_pool_by_name_gets_the_right_advice),
         ON_STAGE(without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before),
         ON_STAGE(parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_head),
+        ON_STAGE(a_log_is_compared_only_with_its_own_records_in_the_former_file),
         ON_STAGE(parts_whose_head_is_in_a_missing_shard_get_no_warning),
         ON_STAGE(each_pool_has_its_own_logs),
         ON_STAGE(an_object_is_its_name_without_garbage_and_then_its_pieces),

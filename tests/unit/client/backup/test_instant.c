@@ -179,6 +179,52 @@ static void a_pending_configuration_counts_only_after_its_predecessor_is_known(v
     assert_int_equal(fetch(), AREG_EUNAVAIL);
 }
 
+static void a_pending_configuration_is_dropped_when_a_later_one_is_finalized(void **state)
+{
+    (void)state;
+    open_stage();
+    change_to(1, "345", "012", LINK_PENDING);
+    change_to(2, "012", "012", LINK_FINALIZED);
+    assert_true(fetch() == AREG_OK && follower_config_index(&follower, 0) == 2);
+}
+
+static void change_again(unsigned host, struct reply *reply)
+{
+    (void)reply;
+    if (host == 1 && stage.hosts[1].watch_count < 6)
+        change_to(stage.hosts[1].watch_count + 1, "012", "012", LINK_FINALIZED);
+}
+
+static void the_timeout_of_a_fetch_begins_anew_with_each_configuration(void **state)
+{
+    (void)state;
+    open_stage();
+    stage.backup.timeout_ms = 600;
+    stage.page_count = 8;
+    for (unsigned i = 0; i < 3; i++)
+        stage.hosts[i].delay_ns = 200 * MS;
+    change_to(1, "012", "012", LINK_FINALIZED);
+    stage.on_watch = change_again;
+    assert_true(fetch() == AREG_OK && follower_config_index(&follower, 0) == 6);
+}
+
+static void a_fetch_fails_after_too_many_hosts(void **state)
+{
+    (void)state;
+    enum { COUNT = 2 * HOST_COUNT_MAX / STAGE_HOST_COUNT + 1 };
+    static uint8_t encoded[COUNT][CONFIG_ENCODED_BYTES_MAX];
+    open_stage();
+    for (unsigned i = 0; i < COUNT; i++) {
+        struct config next = stage_config(0, i + 1, "012345");
+        for (unsigned j = 0; j < STAGE_HOST_COUNT; j++)
+            snprintf(next.members[j].id.text, sizeof next.members[j].id.text, "h%u-%u", i, j);
+        const struct slice descriptor = slice_borrow(encoded[i], config_encode(&next, encoded[i], sizeof encoded[i]));
+        stage_tell("01", (struct watch_hint){.kind = WATCH_HINT_LINK, .next = {LINK_FINALIZED, descriptor}});
+    }
+    assert_int_equal(fetch(), AREG_EUNAVAIL);
+    assert_contains(stage.backup.report.detail, "too many hosts have come and gone");
+}
+
 static void if_the_members_have_left_the_engine_is_asked_for_their_successors(void **state)
 {
     (void)state;
@@ -277,6 +323,8 @@ static void a_fetch_ends_if_listings_keep_restarting(void **state)
             stage.hosts[i].restart_count = 4;
         assert_int_equal(fetch(), AREG_OK);
     }
+    change_to(1, "012", "012", LINK_FINALIZED); /* Restarts count anew in each fetch. */
+    assert_int_equal(fetch(), AREG_OK);
     for (unsigned i = 0; i < 3; i++)
         stage.hosts[i].restart_count = 1000;
     assert_int_equal(fetch(), AREG_ESTALE);
@@ -303,13 +351,15 @@ static void a_fetch_that_fails_names_the_reason(void **state)
     } cases[] = {
         {REPLY_DELETED, AREG_EINVAL, NULL, "it was deleted"},
         {REPLY_DENIED, AREG_EACCES, NULL, "access denied"},
-        {REPLY_UNSUPPORTED, AREG_EVERSION, NULL, "s1"},
+        {REPLY_UNSUPPORTED, AREG_EVERSION, NULL, "s1 speaks another"},
+        {REPLY_VERSION, AREG_EVERSION, NULL, "s1 runs an older release"},
         {REPLY_OK, AREG_EUNAVAIL, cut_page, "s1 has sent malformed hints"},
         {REPLY_OK, AREG_EUNAVAIL, name_another_shard, "s1 has sent malformed hints"},
     };
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         open_stage();
         stage.hosts[1].status = stage.hosts[2].status = cases[i].status;
+        stage.hosts[1].is_too_old = true;
         stage.on_watch = cases[i].on_watch;
         assert_int_equal(fetch(), cases[i].error);
         assert_contains(stage.backup.report.detail, cases[i].said);
@@ -334,7 +384,12 @@ static void a_partial_export_stops_following_a_shard_without_a_quorum(void **sta
     assert_true(fetch() == AREG_OK && follower_config_index(&follower, 1) == -1);
     assert_string_equal(stage_outside.problems, "shard@second");
     const unsigned watch_count = stage.hosts[3].watch_count;
+    stage.hosts[3].delay_ns = 0;
     assert_true(fetch() == AREG_OK && stage.hosts[3].watch_count == watch_count);
+    open_stage();
+    stage_do("#1");
+    open_follower();
+    assert_string_equal(stage_outside.problems, ""); /* No other export may leave out a shard. */
 }
 
 /* ---------------------------------------------------------------- instants */
@@ -361,6 +416,7 @@ static void a_quiet_pool_is_read_once_and_without_a_pause(void **state)
     stage.configs[1].member_count = 0;
     assert_fails(CONSISTENT(0), AREG_EUNAVAIL, "no member of shard 1 answers");
     assert_file(CONSISTENT(.pool = "first", .prefix = "a"), "a=one", "");
+    assert_file(CONSISTENT(.prefix = "b"), "b= t:b=4", "");
 }
 
 static void what_changes_while_the_keys_are_read_is_read_again(void **state)
@@ -696,6 +752,9 @@ int main(void)
         WITH_FOLLOWER(a_finalized_configuration_replaces_the_old_members_and_their_hints),
         WITH_FOLLOWER(a_change_that_ends_keeps_the_reports_on_its_configuration_and_a_later_pending_one),
         WITH_FOLLOWER(a_pending_configuration_counts_only_after_its_predecessor_is_known),
+        WITH_FOLLOWER(a_pending_configuration_is_dropped_when_a_later_one_is_finalized),
+        WITH_FOLLOWER(the_timeout_of_a_fetch_begins_anew_with_each_configuration),
+        WITH_FOLLOWER(a_fetch_fails_after_too_many_hosts),
         WITH_FOLLOWER(if_the_members_have_left_the_engine_is_asked_for_their_successors),
         WITH_FOLLOWER(a_member_that_has_moved_is_asked_at_its_new_address),
         WITH_FOLLOWER(a_member_counts_only_after_a_whole_listing_of_this_configuration),

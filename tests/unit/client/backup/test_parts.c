@@ -4,6 +4,7 @@
 #include "stage.h"
 
 #include "client/backup/logs.h"
+#include "client/backup/reads.h"
 #include "client/backup/snapshot.h"
 #include "client/log/log.h"
 #include "core/register/envelope.h"
@@ -229,6 +230,7 @@ static void encrypted_values_are_bound_anew_to_their_new_keys(void **state)
     assert_int_equal(stage.backup.error, AREG_EACCES);
     stage_use_value_keys(true);
     assert_string_equal(SELECT(file, RENAME("a", "x")), renamed);
+    assert_contains(SELECT(file, RENAME("", "x")), "o:xao$ *$ *$ o:xap$ o:xb$ *$");
     for (uint64_t step = 1; step == 1 || stage.step_error; step++) {
         stage.step_error = AREG_OK;
         stage.failing_step = stage.step_count + step;
@@ -239,6 +241,7 @@ static void encrypted_values_are_bound_anew_to_their_new_keys(void **state)
     stage.failing_step = 0;
     /* A piece that is out of order, or as short as its data, stays as it is. */
     struct export_record *pieces = record_of(file, "o:ao") + 1;
+    pieces[1].value = pieces[0].value;
     pieces[0].value.bytes = 2;
     pieces[1].base.checksum = 7;
     assert_string_equal(SELECT(file, RENAME("ao", "x")), "o:x$ * *");
@@ -293,6 +296,7 @@ static void the_spool_is_compacted_when_more_than_a_fifth_is_stale(void **state)
     store(TEXT("d"), 1, "d");
     const struct access stat = {.tag = {2, 1}, .value_bytes = 77};
     assert_true(snapshot_store(&snapshot, snapshot_find(&snapshot, TEXT("d")), &stat));
+    assert_int_equal(snapshot_find(&snapshot, TEXT("d"))->value_bytes, 77);
     assert_true(snapshot_compact(&snapshot) && stage.spool_bytes == 8);
     store(TEXT("d"), 2, "DD");
     assert_true(snapshot_compact(&snapshot) && stage.spool_bytes == 10);
@@ -320,12 +324,48 @@ static void an_unchanged_value_is_left_to_the_cluster_and_an_unread_key_is_absen
     open_snapshot(0);
     assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && access.error == AREG_ENOTFOUND);
     struct snapshot_key *key = snapshot_take(&snapshot, TEXT("a"));
+    assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && !access.is_decided);
     key->state = SNAPSHOT_UNCHANGED;
     access.end_ns = 1;
     assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && !access.error && access.end_ns == 0);
     key->value_bytes = 3;
     assert_true(snapshot_answer(&snapshot, CLIENT_STAT, TEXT("a"), &access) && access.value_bytes == 3);
     assert_false(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access));
+    snapshot_clear(&snapshot);
+}
+
+static void a_stored_outcome_replaces_another_one_with_the_same_tag(void **state)
+{
+    (void)state;
+    struct access access = {0};
+    open_snapshot(0);
+    struct snapshot_key *key = snapshot_take(&snapshot, TEXT("a"));
+    assert_true(snapshot_store(&snapshot, key, &(struct access){.error = AREG_ENOTFOUND, .tag = {1, 1}}));
+    store(TEXT("a"), 1, "one");
+    assert_stored(TEXT("a"), "one");
+    assert_true(
+        snapshot_store(&snapshot, key, &(struct access){.error = AREG_ECORRUPT, .tag = {1, 1}, .detail = "s1"}));
+    assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && access.error == AREG_ECORRUPT);
+    assert_string_equal(access.detail, "s1");
+    access_clear(&access);
+    assert_true(!access.error && !access.detail[0]);
+    assert_true(snapshot_store(&snapshot, key, &(struct access){.tag = {2, 1}})); /* A STAT shows all of this value. */
+    assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && !access.error && !access.value_bytes);
+    snapshot_clear(&snapshot);
+}
+
+static void a_listing_of_the_snapshot_skips_its_start_and_keys_that_were_never_written(void **state)
+{
+    (void)state;
+    struct listed_key listed;
+    open_snapshot(0);
+    store(TEXT("a"), 1, "");
+    store(TEXT("c"), 1, "");
+    assert_true(
+        snapshot_store(&snapshot, snapshot_take(&snapshot, TEXT("b")), &(struct access){.error = AREG_ENOTFOUND}));
+    snapshot_sort(&snapshot);
+    size_t position = snapshot_seek(&snapshot, TEXT(""), TEXT("a"));
+    assert_true(snapshot_next(&snapshot, TEXT(""), &position, &listed) && slice_equal(listed.key, TEXT("c")));
     snapshot_clear(&snapshot);
 }
 
@@ -550,6 +590,7 @@ static void the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat(voi
         assert_contains(stage.backup.report.detail, cases[i].said);
     }
     assert_string_equal(access_why(&cases[0].access), "no quorum of hosts answered in time");
+    assert_string_equal(access_why(&(struct access){.error = AREG_EUNAVAIL}), "no quorum of hosts answered in time");
 }
 
 static void a_key_is_out_of_reach_without_a_pool_or_outside_the_clients_prefixes(void **state)
@@ -591,6 +632,47 @@ static void an_operation_has_the_calls_timeout_unless_it_has_its_own(void **stat
     assert_true(access_begin(&stage.backup, &access, (struct client_op){.kind = CLIENT_LIST}));
     assert_int_equal(stage.last_op.deadline_ns, UINT64_MAX);
     access_clear(&access);
+}
+
+static void a_read_in_a_missing_shard_fails_at_once_unless_it_names_its_own_shard(void **state)
+{
+    (void)state;
+    struct access access = {0};
+    stage_open(POOL_PLAIN);
+    stage_do("#1");
+    stage.backup.is_partial = true;
+    assert_true(backup_probe(&stage.backup, TEXT("z")));
+    for (enum client_op_kind kind = CLIENT_GET; kind <= CLIENT_STAT; kind++) {
+        struct client_op op = {.kind = kind, .key = TEXT("z")};
+        assert_true(access_run(&stage.backup, &access, op) && access.error == AREG_ECORRUPT);
+        assert_string_equal(access_why(&access), "it needs shard 1, which the export lacks");
+        op.is_in_shard = true;
+        assert_true(access_run(&stage.backup, &access, op) && access.error == AREG_ENOTFOUND);
+    }
+    stage.backup.pool = stage.cluster.pools[0];
+    assert_true(access_run(&stage.backup, &access, (struct client_op){.kind = CLIENT_GET, .key = TEXT("z")}));
+    assert_true(stage.last_op.is_in_shard && stage.last_op.shard == 0);
+}
+
+static void a_read_inherits_nothing_from_the_former_one_in_its_place_of_the_window(void **state)
+{
+    (void)state;
+    static struct reads reads;
+    const struct listed_key listed = {.key = TEXT("a"), .has_size = true, .value_bytes = 1};
+    stage_open(POOL_PLAIN);
+    stage_do("a=1");
+    reads.backup = &stage.backup;
+    assert_non_null(backup_cluster(&stage.backup));
+    for (unsigned i = 0; i < BACKUP_WINDOW_COUNT + 2; i++) {
+        const bool is_log = i > 0 && i < BACKUP_WINDOW_COUNT;
+        stage_key("a")->error = AREG_EUNAVAIL;
+        stage_key("a")->error_count = 1;
+        reads_add(&reads, &listed, true)->is_log |= is_log;
+        const struct read *read = reads_first(&reads);
+        assert_int_equal(read->access.piece_count, !is_log);
+        reads_drop_first(&reads);
+        assert_int_equal(reads.value_bytes, 0);
+    }
 }
 
 static void a_key_without_a_pool_needs_no_probe_and_names_no_pool(void **state)
@@ -671,6 +753,8 @@ int main(void)
         WITH_SELECTION(the_spool_is_compacted_when_more_than_a_fifth_is_stale),
         WITH_SELECTION(values_may_lie_beyond_4_gib_in_the_spool),
         WITH_SELECTION(an_unchanged_value_is_left_to_the_cluster_and_an_unread_key_is_absent),
+        WITH_SELECTION(a_stored_outcome_replaces_another_one_with_the_same_tag),
+        WITH_SELECTION(a_listing_of_the_snapshot_skips_its_start_and_keys_that_were_never_written),
         WITH_SELECTION(a_listing_of_the_snapshot_has_exactly_the_keys_of_its_prefix_after_a_key),
         WITH_SELECTION(only_the_canonical_key_of_a_part_or_a_record_is_that_of_an_inner_register),
         WITH_SELECTION(a_value_may_be_an_encrypted_part_unless_its_size_or_its_mark_excludes_that),
@@ -681,6 +765,8 @@ int main(void)
         WITH_SELECTION(the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat),
         WITH_SELECTION(a_key_is_out_of_reach_without_a_pool_or_outside_the_clients_prefixes),
         WITH_SELECTION(an_operation_has_the_calls_timeout_unless_it_has_its_own),
+        WITH_SELECTION(a_read_in_a_missing_shard_fails_at_once_unless_it_names_its_own_shard),
+        WITH_SELECTION(a_read_inherits_nothing_from_the_former_one_in_its_place_of_the_window),
         WITH_SELECTION(a_key_without_a_pool_needs_no_probe_and_names_no_pool),
         WITH_SELECTION(a_suggested_command_gets_its_pool_if_the_text_has_room),
         WITH_SELECTION(the_prefix_of_objects_is_cut_where_no_name_can_match),

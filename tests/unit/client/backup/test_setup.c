@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 static struct {
-    /* For each host: 's' is silent, 'v' too old, 'b' busy, 'r' grants only reading, 'j' sends junk, 'f' a fresh list.
-     */
+    /* For each host: 's' is silent, 'v' too old, 'b' busy, 'r' grants only reading, 'j' sends junk, 'f' a fresh list,
+     * 't' grants only reading and is then silent. */
     const char *hosts;
     enum areg_error run_error;
     char asked[256]; /* the addresses, joined */
@@ -54,10 +54,10 @@ enum areg_error __wrap_direct_run(struct direct *direct, uint64_t until_ns)
     for (struct direct_request *asked = direct->requests; asked < direct->requests + direct->request_count; asked++) {
         const char kind = world.hosts[asked->host];
         snprintf(world.asked + strlen(world.asked), 32, "%.30s ", direct->hosts[asked->host].address);
-        asked->error = kind == 's' ? AREG_EUNAVAIL : kind == 'v' ? AREG_EVERSION : AREG_OK;
+        asked->error = kind == 's' || kind == 't' ? AREG_EUNAVAIL : kind == 'v' ? AREG_EVERSION : AREG_OK;
         asked->reply = (struct reply){.status = kind == 'b' ? REPLY_BUSY : REPLY_OK, .allow.is_fresh = kind == 'f'};
         asked->reply.payload = kind == 'j' ? value_of_text("junk") : list_of(asked->host);
-        direct->hosts[asked->host].proof.role = kind == 'r' ? ROLE_READ : ROLE_ADMIN;
+        direct->hosts[asked->host].proof.role = kind == 'r' || kind == 't' ? ROLE_READ : ROLE_ADMIN;
     }
     return world.run_error;
 }
@@ -197,6 +197,7 @@ static void the_allow_list_is_the_merge_of_all_answers_and_needs_a_majority(void
         {"vsss", 0, AREG_OK, "only 0 of 4"},
         {"ssss", -1, AREG_EUNAVAIL, "no host has shown its allow-list"},
         {"rsss", -1, AREG_OK, NULL},
+        {"tsss", -1, AREG_OK, NULL},
         {"ajaa", -1, AREG_EINVAL, "cannot read the allow-list"},
     };
     target.map->hosts[target.map->host_count++] = (struct map_host){.address = "tcp://10.0.0.4:1"};
@@ -253,7 +254,9 @@ static enum areg_error decode(struct crafted crafted)
         field_put_bin(&writer, text_slice(""));
         field_put_text(&writer, "of a later release");
     }
-    field_put_bin_or_nil(&writer, text_slice(crafted.list ? crafted.list : ""));
+    __attribute__((cleanup(slice_unref))) struct slice valid = list_of(0);
+    const char *list = crafted.list ? crafted.list : "";
+    field_put_bin_or_nil(&writer, strcmp(list, "valid") == 0 ? valid : text_slice(list));
     field_put_number(&writer, UINT32_MAX);
     if (crafted.settings)
         field_put_bin_or_nil(&writer, text_slice(crafted.settings));
@@ -275,6 +278,7 @@ static void a_malformed_set_up_is_refused(void **state)
     for (size_t i = 0; i < COUNT_OF(wrong); i++)
         assert_int_equal(decode(wrong[i]), AREG_EINVAL);
     assert_int_not_equal(decode((struct crafted){"p", "repl:3", "plain", 1, 1, NULL, "junk"}), AREG_OK);
+    assert_int_not_equal(decode((struct crafted){"p", "repl:3", "plain", 1, 1, "valid", "junk"}), AREG_OK);
     assert_int_equal(decode((struct crafted){"p", "repl:3", "plain", 1, 1, NULL, ""}), AREG_OK);
     assert_int_equal(decode((struct crafted){"p", "repl:3", "objects", 1, POOL_COUNT_MAX, NULL, NULL}), AREG_OK);
     assert_int_equal(setup.pool_count, POOL_COUNT_MAX);
