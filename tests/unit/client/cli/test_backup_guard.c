@@ -115,7 +115,7 @@ static void a_file_that_names_no_cluster_keeps_out_a_twin_and_a_rehearsal(void *
 static void keys_with_a_ttl_may_be_gone_only_near_their_time(void **state)
 {
     (void)state;
-    for (uint64_t day = 0; day < 200; day++) {
+    for (uint64_t day = 0; day < 2000; day += 1 + day / 16) {
         struct night night = usual();
         night.pool = (struct areg_export_pool){.name = "main", .ttl_counts = {100, 100, 100, 100}};
         begin(night);
@@ -324,6 +324,8 @@ static void each_pool_has_its_own_peak_which_ends_with_the_pool(void **state)
     assert_true(guard.peaks.count == POOL_COUNT_MAX && !guard.exempt_pools);
     assert_true(judge() == GUARD_LOSS && strcmp(objection, "the pool main has vanished") == 0);
     guard.exempt_pools = (const char *const[]){"other", "main"};
+    guard.exempt_count = 1;
+    assert_int_equal(judge(), GUARD_LOSS);
     guard.exempt_count = 2;
     assert_int_equal(judge(), GUARD_ACCEPT);
     guard_admit(&guard, report, GUARD_ACCEPT);

@@ -15,6 +15,7 @@ target_link_options(test_client_lib_wake_ups PRIVATE -Wl,--wrap=epoll_wait,--wra
 target_link_options(test_client_lib_memory PRIVATE
     -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--wrap=aligned_alloc)
 target_sources(test_client_lib_backup_files PRIVATE local_hosts.c)
+target_sources(test_client_lib_backup_driver PRIVATE local_hosts.c)
 foreach(name rename link flock fstat ftruncate fsync read write pread pwrite fstatvfs geteuid sync_file_range
         replacement_inherit backup_export backup_import)
     target_link_options(test_client_lib_backup_files PRIVATE -Wl,--wrap=${name})

@@ -1,319 +1,7 @@
 /*
- * `areg backup` and its folder, night after night. The library's export is replaced by one whose outcome the test
- * chooses, and whose file contains only its report.
+ * `areg backup` and its folder, night after night.
  */
-#include "client/cli/backup_folder.h"
-#include "client/cli/commands/cli.h"
-#include "core/text/append.h"
-#include "tests/unit/helpers.h"
-
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
-#include <mntent.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <cmocka.h>
-
-enum { TEXT_BYTES = 8192 };
-#define FIRST_NIGHT_MS UINT64_C(5000000000000) /* 2128-06-11 08:53:20 UTC */
-
-static FILE *usual_stderr;
-
-/** The cluster, and what is wrong with it tonight. */
-static struct areg_backup_report cluster;
-static struct trouble {
-    enum areg_error error;       /* of each export */
-    enum areg_error since_error; /* of an incremental one */
-    const char *canceled_check;  /* a part of the file's name */
-    bool writes_damage;
-    bool has_half_imported_pool;
-    bool has_no_seeds;
-    bool hides_names;
-    bool fails_flush;
-} trouble;
-
-/** What the last night has done. */
-static struct seen {
-    char exports[16]; /* F: full, P: full and allowed to be partial, I: incremental. In small letters: consistent */
-    char said[TEXT_BYTES];
-    unsigned check_count;
-    unsigned close_count;
-    bool was_ended_early;
-    bool passes_signal;
-} seen;
-
-static char home[32];
-static uint64_t night_count;
-static uint64_t last_id;
-
-/* ---------------------------------------------------------------- files */
-
-static void write_bytes(const char *path, const void *at, size_t bytes)
-{
-    FILE *file = fopen(path, "we");
-    assert_non_null(file);
-    assert_int_equal(fwrite(at, 1, bytes, file), bytes);
-    fclose(file);
-}
-
-static void write_text(const char *path, const char *text)
-{
-    write_bytes(path, text, strlen(text));
-}
-
-static size_t read_bytes(const char *path, void *to, size_t room_bytes)
-{
-    FILE *file = fopen(path, "re");
-    const size_t bytes = file ? fread(to, 1, room_bytes, file) : 0;
-    if (file)
-        fclose(file);
-    return bytes;
-}
-
-static const char *text_of(const char *path)
-{
-    static char text[TEXT_BYTES];
-    text[read_bytes(path, text, sizeof text - 1)] = 0;
-    return text;
-}
-
-/* An export is shown as its number and the first letter of its kind. */
-static const char *show_name(const char *name)
-{
-    static char text[NAME_MAX + 1];
-    const char *kind = strstr(name, "Z-");
-    if (!kind)
-        return name;
-    snprintf(text, sizeof text, "%llu%c", strtoull(name, NULL, 10), kind[2]);
-    return text;
-}
-
-int __real_scandir(const char *path, struct dirent ***entries, int (*filter)(const struct dirent *),
-                   int (*compare)(const struct dirent **, const struct dirent **));
-
-static const char *folder_text(void)
-{
-    static char text[TEXT_BYTES];
-    struct dirent **entries = NULL;
-    const int count = __real_scandir("folder", &entries, NULL, alphasort);
-    text[0] = 0;
-    for (int i = 0; i < count; i++) {
-        if (entries[i]->d_name[0] != '.')
-            text_append(text, sizeof text, "%s%s", text[0] ? " " : "", show_name(entries[i]->d_name));
-        free(entries[i]);
-    }
-    free((void *)entries);
-    return text;
-}
-
-static const char *path_of(unsigned number)
-{
-    static char path[PATH_MAX];
-    char why[WHY_TEXT_BYTES];
-    struct backup_files files;
-    assert_int_equal(backup_files_of_folder(&files, "folder", why), AREG_OK);
-    path[0] = 0;
-    for (size_t i = 0; i < files.count; i++)
-        if (strtoull(files.paths[i] + strlen("folder/"), NULL, 10) == number)
-            snprintf(path, sizeof path, "%s", files.paths[i]);
-    backup_files_fini(&files);
-    return path;
-}
-
-/* Its header stays readable. */
-static void cut(unsigned number)
-{
-    assert_int_equal(truncate(path_of(number), sizeof cluster - 1), 0);
-}
-
-/* ---------------------------------------------------------------- in place of the library and the system */
-
-#define WRAP(result, name, ...)                                                                                        \
-    result __wrap_##name(__VA_ARGS__);                                                                                 \
-    result __wrap_##name(__VA_ARGS__)
-
-WRAP(enum areg_error, areg_import_check, const char *path, const struct areg_import_options *options,
-     struct areg_backup_report *report)
-{
-    seen.check_count++;
-    if (trouble.canceled_check && strstr(path, trouble.canceled_check))
-        return AREG_ECANCELED;
-    if (read_bytes(path, report, sizeof *report) < sizeof *report) {
-        snprintf(report->detail, sizeof report->detail, "the file is cut");
-        return AREG_ECORRUPT;
-    }
-    /* The one key has the tag that the test has put into `kept_count`. */
-    const struct areg_export_entry entry = {.key = "k", .key_bytes = 1, .state = "value", .tag = {report->kept_count}};
-    if (options)
-        options->each(&entry, options->arg);
-    return AREG_OK;
-}
-
-static enum areg_error outcome_of(const struct areg_export_options *options, struct areg_backup_report *report)
-{
-    const bool may_be_partial = options->flags & AREG_EXPORT_PARTIAL;
-    if (trouble.has_half_imported_pool) {
-        report->missing_shard_count = may_be_partial;
-        report->flags |= may_be_partial ? 0 : AREG_EXPORT_HALF_RESTORED;
-    }
-    if (report->missing_shard_count > 0)
-        options->problem(&(struct areg_problem){.kind = AREG_PROBLEM_SHARD, .pool = "main", .detail = "no quorum"},
-                         options->arg);
-    if (trouble.error || (options->since && trouble.since_error))
-        return trouble.error ? trouble.error : trouble.since_error;
-    seen.was_ended_early = !options->progress(report, options->arg);
-    if (seen.was_ended_early)
-        return AREG_ECANCELED;
-    if (!may_be_partial && report->missing_shard_count + report->missing_instant_count > 0)
-        return AREG_EUNAVAIL;
-    return report->missing_shard_count + report->missing_instant_count + report->unreadable_count > 0 ? AREG_ECORRUPT
-                                                                                                      : AREG_OK;
-}
-
-WRAP(enum areg_error, areg_export, struct areg_client *client, const char *path,
-     const struct areg_export_options *options, struct areg_backup_report *report)
-{
-    static struct areg_backup_report earlier;
-    const char *letters = options->flags & AREG_EXPORT_CONSISTENT ? "fpi" : "FPI";
-    assert_non_null(client);
-    assert_int_equal(report->struct_bytes, sizeof *report);
-    assert_int_not_equal(access(path, F_OK), 0); /* The library would keep it under another name. */
-    text_append(seen.exports, sizeof seen.exports, "%c",
-                letters[options->since ? 2 : (options->flags & AREG_EXPORT_PARTIAL) != 0]);
-    *report = cluster;
-    report->struct_bytes = sizeof *report;
-    report->id = ++last_id;
-    report->since_id = options->since && read_bytes(options->since, &earlier, sizeof earlier) ? earlier.id : 0;
-    report->begin_ms = FIRST_NIGHT_MS + 1000 * night_count;
-    const enum areg_error error = outcome_of(options, report);
-    if (error)
-        snprintf(report->detail, sizeof report->detail, "the export has %s", error_name(error));
-    if (seen.was_ended_early)
-        write_text("folder/next.areg.partial", "");
-    else if (!error || error == AREG_ECORRUPT)
-        write_bytes(path, report, sizeof *report - trouble.writes_damage);
-    return error;
-}
-
-WRAP(bool, call_open, const struct call *call, struct areg_client **client, enum exit_code *code)
-{
-    (void)call;
-    *client = trouble.has_no_seeds ? NULL : (struct areg_client *)&cluster;
-    *code = trouble.has_no_seeds ? EXIT_CODE_USAGE : *code;
-    return *client != NULL;
-}
-
-WRAP(void, areg_close, struct areg_client *client)
-{
-    seen.close_count += client != NULL;
-}
-
-WRAP(void, backup_display_pass_signal, enum areg_error error)
-{
-    seen.passes_signal = error == AREG_ECANCELED;
-}
-
-WRAP(int, fsync, int fd)
-{
-    (void)fd;
-    errno = EIO;
-    return trouble.fails_flush ? -1 : 0;
-}
-
-WRAP(int, scandir, const char *path, struct dirent ***entries, int (*filter)(const struct dirent *),
-     int (*compare)(const struct dirent **, const struct dirent **))
-{
-    errno = EACCES;
-    return trouble.hides_names ? -1 : __real_scandir(path, entries, filter, compare);
-}
-
-/* The tables of mounts are the files "fstab" and "mounts" of the test. */
-FILE *__real_setmntent(const char *path, const char *mode);
-WRAP(FILE *, setmntent, const char *path, const char *mode)
-{
-    return __real_setmntent(strrchr(path, '/') + 1, mode);
-}
-
-/* ---------------------------------------------------------------- nights */
-
-static int run_command(const char *words)
-{
-    static const struct command *const commands[] = {&command_backup, NULL};
-    static const char *const none[] = {NULL};
-    static const struct program program = {.name = "areg", .commands = commands, .unsupported_commands = none};
-    char line[2 * PATH_MAX];
-    char *argv[16] = {0};
-    char *rest = line;
-    int argc = 0;
-    snprintf(line, sizeof line, "areg backup %s", words);
-    while (rest)
-        argv[argc++] = strsep(&rest, " ");
-    seen = (struct seen){0};
-    night_count++;
-    stderr = fmemopen(seen.said, sizeof seen.said, "w");
-    const int code = program_main(&(struct call){.program = &program}, argc, argv);
-    fclose(stderr);
-    stderr = usual_stderr;
-    return code;
-}
-
-/* One run with these flags has this exit code, makes these exports, and leaves this folder. */
-#define NIGHT(flags, code, made, folder)                                                                               \
-    do {                                                                                                               \
-        assert_int_equal(run_command("folder" flags), code);                                                           \
-        assert_string_equal(seen.exports, made);                                                                       \
-        assert_string_equal(folder_text(), folder);                                                                    \
-    } while (0)
-
-static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *place)
-{
-    (void)status, (void)kind, (void)place;
-    return remove(path);
-}
-
-static int remove_tree(const char *path)
-{
-    return nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS); /* NOLINT(concurrency-mt-unsafe): one thread */
-}
-
-static void heal(void)
-{
-    trouble = (struct trouble){0};
-    cluster = (struct areg_backup_report){.cluster_id = 1,
-                                          .incarnations = {1},
-                                          .value_count = 100,
-                                          .pool_count = 1,
-                                          .pools = {{.name = "main", .key_count = 100}}};
-}
-
-static int set_up(void **state)
-{
-    (void)state;
-    usual_stderr = stderr;
-    heal();
-    night_count = 0;
-    strcpy(home, "/tmp/areg-backup.XXXXXX");
-    return mkdtemp(home) ? chdir(home) : -1;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    if (stderr != usual_stderr) { /* An assertion has failed during a command, whose output has the message. */
-        fclose(stderr);
-        stderr = usual_stderr;
-        fputs(seen.said, stderr);
-    }
-    return chdir("/") || remove_tree(home);
-}
+#include "nights.h"
 
 /* ---------------------------------------------------------------- chains */
 
@@ -323,9 +11,10 @@ static void chains_have_their_length_and_the_oldest_one_is_deleted_from_its_end(
     NIGHT(" --keep 2 --chain 2", 0, "P", "1f");
     assert_string_equal(path_of(1), "folder/000001-21280611T085321Z-full.areg");
     assert_contains(seen.said, "folder/000001-21280611T085321Z-full.areg: 100 values");
+    assert_string_equal(text_of("folder/.index"), "pool 100 0 main\n000001-21280611T085321Z-full.areg\n");
     NIGHT(" --keep 2 --chain 2 --consistent", 0, "i", "1f 2i");
     NIGHT(" --keep 2 --chain 2", 0, "F", "1f 2i 3f");
-    assert_null(strstr(seen.said, "warning"));
+    assert_true(!strstr(seen.said, "warning") && !strstr(seen.said, "not replaced"));
     NIGHT(" --keep 2 --chain 2", 0, "I", "1f 2i 3f 4i");
     NIGHT(" --keep 2 --chain 2", 0, "F", "3f 4i 5f");
     assert_contains(seen.said, "incremental.areg\nareg: backup: deleted folder/000001-");
@@ -402,6 +91,8 @@ static void a_failure_leaves_the_chains_as_they_are(void **state)
         {{.canceled_check = "next"}, EXIT_CODE_ERROR, "F", "no export was added"},
         {{.canceled_check = "000002"}, EXIT_CODE_ERROR, "", "interrupted"},
         {{.has_no_seeds = true}, EXIT_CODE_USAGE, "", ""},
+        {{.uncopied = "000003"}, EXIT_CODE_ERROR, "F", "out of memory"},
+        {{.lacks_memory_for_chains = true}, EXIT_CODE_ERROR, "", "out of memory"},
     };
     NIGHT(" --chain 1", 0, "P", "1f");
     NIGHT(" --chain 1", 0, "F", "1f 2f");
@@ -415,6 +106,14 @@ static void a_failure_leaves_the_chains_as_they_are(void **state)
     trouble = (struct trouble){.fails_flush = true};
     NIGHT(" --keep 1 --chain 1", EXIT_CODE_ERROR, "F", "1f 2f 3f");
     assert_contains(seen.said, "cannot create folder/000003");
+}
+
+static void a_signal_ends_the_export_early(void **state)
+{
+    (void)state;
+    trouble.has_signal = true;
+    NIGHT("", EXIT_CODE_ERROR, "P", "next.areg.partial");
+    assert_true(seen.was_ended_early && seen.passes_signal);
 }
 
 static void an_export_of_no_shard_with_data_is_not_added(void **state)
@@ -450,6 +149,10 @@ static void another_cluster_needs_force_and_begins_a_chain(void **state)
     assert_true(seen.was_ended_early && !seen.passes_signal);
     assert_contains(seen.said, "because it is of another cluster");
     NIGHT(" --chain 1", EXIT_CODE_REFUSED, "F", "1f");
+    trouble.since_error = AREG_EUNAVAIL; /* The export fails before it shows any progress. */
+    NIGHT("", EXIT_CODE_REFUSED, "I", "1f");
+    NIGHT(" --force", EXIT_CODE_UNAVAILABLE, "I", "1f");
+    trouble.since_error = AREG_OK;
     NIGHT(" --force", 0, "IP", "1f 2f");
     assert_contains(seen.said, "warning: --force has added the export, although it is of another cluster");
     cluster.incarnations[0] = 2;
@@ -495,6 +198,16 @@ static void the_newest_intact_file_names_the_cluster_or_else_the_newest_damaged_
     NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2p refused.export");
 }
 
+static void an_unreadable_last_file_lets_no_other_cluster_in(void **state)
+{
+    (void)state;
+    NIGHT("", 0, "P", "1f");
+    NIGHT("", 0, "I", "1f 2i");
+    write_text(path_of(2), "");
+    cluster.cluster_id = 2;
+    NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2i");
+}
+
 static void a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_out(void **state)
 {
     (void)state;
@@ -524,6 +237,16 @@ static void a_loss_is_kept_aside_until_a_complete_export_is_added(void **state)
     cluster.missing_shard_count = 0;
     NIGHT(" --force", 0, "I", "2f 3i 4i");
     NIGHT("", 0, "I", "2f 3i 4i 5i");
+}
+
+static void an_accepted_loss_stays_accepted_without_the_index(void **state)
+{
+    (void)state;
+    NIGHT("", 0, "P", "1f");
+    cluster.pools[0].key_count = 10;
+    NIGHT(" --force", 0, "I", "1f 2i");
+    assert_int_equal(unlink("folder/.index"), 0);
+    NIGHT("", 0, "I", "1f 2i 3i");
 }
 
 static void the_size_of_a_partial_export_counts_only_in_a_complete_chain(void **state)
@@ -627,6 +350,7 @@ static void a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted(void **state
         {"d ~/disk x rw\n", "", "absent/new", false},
         {"d ~/disk// x bind\n", "d / x rw\n", "disk/new", true},
         {"d ~/disk x bind\nd ~ x bind\n", "d ~ x rw\n", "disk", true},
+        {"d ~ x bind\n", "d / x rw\n", "disk/new", true},
         {"d ~/disk x bind\n", "d ~/disk x rw\n", "disk/new", false},
         {"d ~/disk x rbind\n", "d ~/disk x rw\n", "disk/new", false},
         {"d /proc x rw\n", "d /proc x rw\n", "/proc/self", false},
@@ -669,11 +393,42 @@ static void the_index_stands_in_for_a_folder_that_cannot_be_listed(void **state)
     NIGHT(" --chain 1 --keep 1", 0, "F", "2f");
     NIGHT("", 0, "I", "2f 3i");
     assert_null(strstr(seen.said, "warning"));
+    assert_int_equal(unlink(path_of(3)), 0);
+    assert_string_equal(path_of(3), "");
+    NIGHT("", 0, "I", "2f 3i");
     write_text("folder/notes", "");
     write_text("folder/.index", "notes\n");
     assert_string_equal(path_of(0), "");
     assert_int_equal(unlink("folder/.index") | symlink(".index", "folder/.index"), 0);
     NIGHT("", EXIT_CODE_ERROR, "", "2f 3i notes");
+}
+
+static void a_folder_without_the_right_to_read_is_locked_by_a_file(void **state)
+{
+    (void)state;
+    assert_int_equal(mkdir("folder", 0700) | chmod("folder", 0333) | chmod(".", 0711), 0);
+    setfsuid(65534); /* This takes root's rights to files away, and does nothing for other users. */
+    DIR *folder = opendir("folder");
+    if (folder) {
+        closedir(folder);
+        skip();
+    }
+    assert_int_equal(run_command("folder"), 0);
+    const int fd = open("folder/.lock", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(fd, LOCK_SH), 0);
+    assert_int_equal(run_command("folder"), EXIT_CODE_CONFLICT);
+    close(fd);
+}
+
+static void a_backup_needs_no_locks_but_a_usable_name(void **state)
+{
+    (void)state;
+    trouble.has_no_locks = trouble.hides_names = true;
+    NIGHT("", 0, "P", "1f");
+    const char *next = "folder/000002-21280611T085322Z-incremental.areg";
+    assert_int_equal(symlink(strchr(next, '/') + 1, next), 0);
+    NIGHT("", EXIT_CODE_ERROR, "I", "1f 2i");
+    assert_contains(seen.said, "cannot create folder/000002");
 }
 
 static void the_index_keeps_the_peaks_and_ignores_what_is_cut_or_malformed(void **state)
@@ -748,6 +503,24 @@ static void a_restore_takes_the_newest_chain_with_a_complete_file(void **state)
     }
 }
 
+static void without_memory_a_restore_gets_an_error_and_no_shorter_chain(void **state)
+{
+    (void)state;
+    char why[WHY_TEXT_BYTES];
+    struct backup_files files;
+    NIGHT("", 0, "P", "1f");
+    NIGHT("", 0, "I", "1f 2i");
+    NIGHT("", 0, "I", "1f 2i 3i");
+    trouble = (struct trouble){.hides_names = true, .uncopied = "000002"};
+    for (unsigned count = 1; count <= 3; count += 2) {
+        memset(&files, 0xff, sizeof files);
+        assert_int_equal(backup_files_of_words(&files, (const char *[]){"folder", "000002", "last"}, count, why),
+                         AREG_ENOMEM);
+        backup_files_fini(&files);
+        assert_int_equal(files.count, 0);
+    }
+}
+
 static void other_words_than_one_folder_are_the_files_themselves(void **state)
 {
     (void)state;
@@ -770,8 +543,6 @@ static void other_words_than_one_folder_are_the_files_themselves(void **state)
     backup_files_fini(&files);
 }
 
-#define AT_HOME(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -780,13 +551,16 @@ int main(void)
         AT_HOME(a_damaged_or_missing_file_ends_its_chain),
         AT_HOME(a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_export),
         AT_HOME(a_failure_leaves_the_chains_as_they_are),
+        AT_HOME(a_signal_ends_the_export_early),
         AT_HOME(an_export_of_no_shard_with_data_is_not_added),
         AT_HOME(a_file_that_cannot_be_deleted_is_an_error_and_a_missing_index_a_warning),
         AT_HOME(another_cluster_needs_force_and_begins_a_chain),
         AT_HOME(a_cluster_is_recognized_by_a_tag_or_by_its_restore),
         AT_HOME(the_newest_intact_file_names_the_cluster_or_else_the_newest_damaged_one),
+        AT_HOME(an_unreadable_last_file_lets_no_other_cluster_in),
         AT_HOME(a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_out),
         AT_HOME(a_loss_is_kept_aside_until_a_complete_export_is_added),
+        AT_HOME(an_accepted_loss_stays_accepted_without_the_index),
         AT_HOME(the_size_of_a_partial_export_counts_only_in_a_complete_chain),
         AT_HOME(without_an_index_the_peaks_are_those_back_to_a_complete_file_with_sizes),
         AT_HOME(the_metrics_show_the_last_complete_export_and_what_the_last_one_lacks),
@@ -794,8 +568,11 @@ int main(void)
         AT_HOME(a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted),
         AT_HOME(an_unusable_folder_is_refused_before_any_export),
         AT_HOME(the_index_stands_in_for_a_folder_that_cannot_be_listed),
+        AT_HOME(a_folder_without_the_right_to_read_is_locked_by_a_file),
+        AT_HOME(a_backup_needs_no_locks_but_a_usable_name),
         AT_HOME(the_index_keeps_the_peaks_and_ignores_what_is_cut_or_malformed),
         AT_HOME(a_restore_takes_the_newest_chain_with_a_complete_file),
+        AT_HOME(without_memory_a_restore_gets_an_error_and_no_shorter_chain),
         AT_HOME(other_words_than_one_folder_are_the_files_themselves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

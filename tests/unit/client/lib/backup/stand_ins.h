@@ -34,6 +34,7 @@ static struct {
     bool has_disk;
     struct statvfs disk;
     uid_t user;
+    bool has_other_owner; /* fstat() shows another one than lstat() */
 
     void (*procedure)(struct backup *backup);
     unsigned run_count;
@@ -85,7 +86,6 @@ static size_t step_of(size_t bytes)
 WRAP(int, rename, (const char *from, const char *to), -1, from, to)
 WRAP(int, link, (const char *from, const char *to), -1, from, to)
 WRAP(int, flock, (int fd, int operation), -1, fd, operation)
-WRAP(int, fstat, (int fd, struct stat *status), -1, fd, status)
 WRAP(int, ftruncate, (int fd, off_t bytes), -1, fd, world.moves_no_data ? 0 : bytes)
 WRAP(int, fsync, (int fd), -1, fd)
 WRAP(bool, replacement_inherit, (const struct file_target *target, int fd, enum owner_rule rule), false, target, fd,
@@ -95,6 +95,7 @@ __typeof__(read) __real_read, __wrap_read;
 __typeof__(write) __real_write, __wrap_write;
 __typeof__(pread) __real_pread, __wrap_pread;
 __typeof__(pwrite) __real_pwrite, __wrap_pwrite;
+__typeof__(fstat) __real_fstat, __wrap_fstat;
 __typeof__(fstatvfs) __wrap_fstatvfs;
 __typeof__(geteuid) __wrap_geteuid;
 __typeof__(sync_file_range) __wrap_sync_file_range;
@@ -127,6 +128,14 @@ ssize_t __wrap_pwrite(int fd, const void *from, size_t bytes, off_t offset)
     return fails("pwrite")       ? -1
            : world.moves_no_data ? (ssize_t)bytes
                                  : __real_pwrite(fd, from, step_of(bytes), offset);
+}
+
+int __wrap_fstat(int fd, struct stat *status)
+{
+    if (fails("fstat") || __real_fstat(fd, status) != 0)
+        return -1;
+    status->st_uid += world.has_other_owner;
+    return 0;
 }
 
 int __wrap_fstatvfs(int fd, struct statvfs *disk)

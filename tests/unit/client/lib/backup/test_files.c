@@ -309,6 +309,33 @@ static void the_longer_of_two_interrupted_exports_is_the_salvage(void **state)
     file_sink_close(&file);
 }
 
+static void the_interrupted_export_of_another_user_is_no_salvage(void **state)
+{
+    (void)state;
+    struct file_sink file;
+    write_file("out.partial.old", "forged");
+    world.has_other_owner = true;
+    file_sink_init(&file, &owner, "out", -1);
+    assert_true(file.sink.begin(&file.sink));
+    assert_null(file.sink.salvage);
+    file_sink_close(&file);
+}
+
+static void an_export_that_has_its_name_leaves_the_files_of_the_next_one_alone(void **state)
+{
+    (void)state;
+    struct file_sink file;
+    file_sink_init(&file, &owner, "out", -1);
+    assert_true(file.sink.begin(&file.sink) && file.sink.append(&file.sink, text_slice("new")));
+    fail_once("fsync", ENOSPC);
+    world.passed_count = 1;
+    assert_false(file.sink.commit(&file.sink, NULL));
+    write_file("out.partial", "next");
+    write_file("out.partial.old", "salvage");
+    file_sink_close(&file);
+    assert_files("out=new out.partial=next out.partial.old=salvage ");
+}
+
 static void finish_other_export(void)
 {
     assert_int_equal(__real_rename("out.partial", "out"), 0);
@@ -508,6 +535,8 @@ static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **state)
     world.disk = (struct statvfs){.f_frsize = 2, .f_blocks = 1, .f_bfree = 6 * GIB, .f_bavail = 5 * GIB};
     assert_true(open_spool("out.partial") && spool->check_room(spool, UINT64_MAX));
     world.has_disk = true;
+    assert_true(spool->append(spool, text_slice("abc")) && spool->check_room(spool, 1));
+    assert_int_equal(lseek(spool_file.fd, 0, SEEK_END), 3); /* The buffer needs room, too. */
     for (world.user = 0; world.user < 2; world.user++) {
         const uint64_t room_bytes = world.user ? 10 * GIB : 12 * GIB;
         assert_true(spool->check_room(spool, room_bytes));
@@ -593,6 +622,21 @@ static void options_reach_the_procedure_as_far_as_their_struct_goes(void **state
     }
 }
 
+static void write_export(struct backup *backup)
+{
+    (void)backup;
+    struct sink *sink = world.export.sink;
+    assert_true(sink->begin(sink) && sink->append(sink, text_slice("new")) && sink->commit(sink, NULL));
+}
+
+static void the_procedure_writes_to_the_path_of_the_call(void **state)
+{
+    (void)state;
+    world.procedure = write_export;
+    assert_int_equal(areg_export(NULL, "out", NULL, NULL), AREG_OK);
+    assert_files("out=new ");
+}
+
 static void fill_report(struct backup *backup)
 {
     assert_int_equal(backup->report.struct_bytes, sizeof backup->report);
@@ -622,6 +666,16 @@ static bool count_progress(const struct areg_backup_report *report, void *arg)
     return true;
 }
 
+static void progress_is_shown_only_when_it_is_wanted_and_due(void **state)
+{
+    (void)state;
+    owner.progress_ns = 1;
+    assert_true(backup_tick(&owner.backup));
+    owner.progress = interrupt;
+    owner.progress_ns = UINT64_MAX;
+    assert_true(backup_tick(&owner.backup));
+}
+
 static void note_done(const struct areg_result *result, void *arg)
 {
     assert_int_equal(result->error, AREG_OK);
@@ -641,6 +695,7 @@ static void use_handle(struct backup *backup)
     assert_int_equal(areg_submit(own->client, &put, 1, NULL), AREG_OK);
     assert_true(backup->driver->is_busy(backup));
     assert_true(handle_backup_await_fd(own, fds[0], POLLIN));
+    assert_int_equal(poll(&(struct pollfd){.fd = fds[0], .events = POLLIN}, 1, 0), 1);
     assert_true(close(fds[0]) == 0 && close(fds[1]) == 0);
     for (unsigned i = 0; i < 4; i++)
         ids |= backup->driver->draw_id(backup);
@@ -696,6 +751,8 @@ int main(void)
         TEST(a_failure_never_costs_the_former_file_and_a_full_disk_gets_its_room_back),
         TEST(a_former_file_is_kept_on_request_unless_it_is_empty),
         TEST(the_longer_of_two_interrupted_exports_is_the_salvage),
+        TEST(the_interrupted_export_of_another_user_is_no_salvage),
+        TEST(an_export_that_has_its_name_leaves_the_files_of_the_next_one_alone),
         TEST(a_partial_file_that_another_export_has_just_finished_is_left_alone),
         TEST(a_sink_that_cannot_be_opened_says_why),
         TEST(a_redirected_file_is_flushed_and_the_disk_writes_behind),
@@ -705,7 +762,9 @@ int main(void)
         TEST(a_spool_lies_beside_the_export_and_leaves_room_for_it),
         TEST(options_are_checked_before_anything_runs),
         TEST(options_reach_the_procedure_as_far_as_their_struct_goes),
+        TEST(the_procedure_writes_to_the_path_of_the_call),
         TEST(a_report_is_filled_as_far_as_its_struct_goes),
+        TEST(progress_is_shown_only_when_it_is_wanted_and_due),
         TEST(the_handle_goes_on_while_a_file_is_awaited_and_gets_the_failure),
     };
     return cmocka_run_group_tests(tests, enter_directory, remove_directory);
