@@ -25,10 +25,9 @@ const struct command command_progress = {
     .name = "progress",
     .synopsis = "progress [FLAG...]",
     .summary = "show the progress of pending changes",
-    .text =
-        "Show what each host has moved for a pending change: slices of the registers (32 in all), registers, and\n"
-        "bytes over the network. With a map, show one line for each pool, and what blocks it; --verbose adds the\n"
-        "shards that move now.",
+    .text = "Show what each host has moved for a pending change: slices of the registers (32 in all), registers, and\n"
+            "bytes over the network. With a map, show one line for each pool, and what blocks it; --verbose adds the\n"
+            "shards that move now.",
     .examples = "  areg-reconfig progress\n"
                 "  areg-reconfig progress --pool default --json\n",
     .timeout_ms = TIMEOUT_MS_QUICK,

@@ -469,9 +469,21 @@ static void a_bucket_takes_only_an_acl_that_equals_a_canned_one(void **state)
             pool_set("bucket", SETTING_ACL, (const char *)acl_document(former).at);
             assert_int_equal(SEND(OWNER, "PUT", "/bucket?acl=", cases[i].canned, .body = cases[i].document),
                              cases[i].error);
+            assert_true(cases[i].error != S3_NOT_IMPLEMENTED || cases[i].canned ||
+                        strstr(reply.detail, "use a bucket policy"));
             assert_int_equal(shown_acl("/bucket?acl="), cases[i].error ? former : cases[i].acl);
         }
     }
+}
+
+static void a_request_takes_the_lock_of_the_users_and_releases_only_that(void **state)
+{
+    (void)state;
+    gateway.users_lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+    pthread_mutex_lock(&gateway.users_lock);
+    assert_int_equal(SEND(READER, "GET", "/bucket/key"), S3_OK);
+    assert_int_equal(pthread_mutex_unlock(&gateway.users_lock), 0);
+    assert_int_equal(pthread_mutex_destroy(&gateway.users_lock), 0);
 }
 
 static void a_new_object_is_public_only_if_its_writer_asks_and_may_publish(void **state)
@@ -636,6 +648,7 @@ int main(void)
         TEST(a_slow_request_fails_if_its_right_has_ended_before_its_body),
         TEST(only_a_slow_request_pays_for_a_second_check),
         TEST(a_bucket_takes_only_an_acl_that_equals_a_canned_one),
+        TEST(a_request_takes_the_lock_of_the_users_and_releases_only_that),
         TEST(a_new_object_is_public_only_if_its_writer_asks_and_may_publish),
         TEST(the_acl_of_an_object_changes_only_if_strangers_then_can_do_what_it_says),
         TEST(an_object_from_the_shell_needs_an_acl_only_where_that_would_count),

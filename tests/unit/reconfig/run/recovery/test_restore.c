@@ -12,6 +12,7 @@
 #include "reconfig/run/recovery/restore.h"
 #include "reconfig/run/security/secure.h"
 #include "reconfig/run/settings_access.h"
+#include "tests/fault/memory.h"
 #include "tests/unit/helpers.h"
 
 #include <setjmp.h>
@@ -36,6 +37,7 @@ static struct {
     const char *silent_pool;
     const char *unlisted_pool;
     bool prevents_founding;
+    const struct cluster_view *open_view; /* of the last survey, until it is dropped */
 
     char steps[TEXT_BYTES];
     char told[TEXT_BYTES];
@@ -99,6 +101,8 @@ __typeof__(secure_store) __wrap_secure_store;
 enum exit_code __wrap_admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
 {
     (void)admin;
+    assert_null(world.open_view);
+    world.open_view = view;
     const enum exit_code code = step("survey");
     *map = code ? NULL : map_ref(world.map);
     *view = code ? (struct cluster_view){0} : view_of_world();
@@ -107,7 +111,8 @@ enum exit_code __wrap_admin_survey(struct admin *admin, struct map **map, struct
 
 void __wrap_view_drop(struct cluster_view *view)
 {
-    (void)view;
+    if (view == world.open_view)
+        world.open_view = NULL;
 }
 
 enum exit_code __wrap_hosts_check_admin(const struct admin *admin, const struct host_asked *hosts, unsigned host_count)
@@ -331,6 +336,8 @@ static void a_code_that_needs_more_hosts_keeps_its_family_and_what_it_can_of_its
     }
     assert_int_equal(plan("repl:3"), EXIT_CODE_USAGE);
     assert_non_null(strstr(world.told, "more than the 2 hosts"));
+    world.failing_step = world.step_count + 1;
+    assert_int_equal(plan("repl:3"), EXIT_CODE_UNAVAILABLE); /* The hosts could not be counted. */
 }
 
 static void a_pool_that_exists_is_changed_only_as_far_as_needed(void **state)
@@ -612,6 +619,30 @@ static void a_restore_stops_at_any_failure_is_open_until_its_keys_are_admitted_a
     }
 }
 
+static void without_memory_a_restore_fails_and_leaves_out_no_key_or_setting(void **state)
+{
+    (void)state;
+    open_world(5);
+    set_keys(keys, COUNT_OF(keys), true, true);
+    memory_fail(1, false);
+    assert_int_equal(plan(NULL), EXIT_CODE_ERROR);
+    assert_int_equal(plan(NULL), EXIT_CODE_OK);
+    memory_fail(1, false);
+    assert_int_equal(restore_store_keys(&world.restore, KEY_STEP_OVERRIDE), EXIT_CODE_ERROR);
+
+    open_world(5);
+    put_field(&world.setup.settings, (struct settings_field){SCOPE_CLUSTER, .name = "a", .value = "1"});
+    put_field(&world.setup.settings, (struct settings_field){SCOPE_CLUSTER, .name = "b", .value = "2"});
+    assert_int_equal(plan(NULL), EXIT_CODE_OK);
+    bool has_failed = true;
+    for (unsigned nth = 1; has_failed; nth++) {
+        memory_fail(nth, false);
+        const enum exit_code code = restore_finish(&world.restore);
+        has_failed = memory_calm();
+        assert_int_equal(code, has_failed ? EXIT_CODE_ERROR : EXIT_CODE_OK);
+    }
+}
+
 static void each_half_has_the_whole_timeout_and_the_map_is_founded_only_if_it_can_be(void **state)
 {
     (void)state;
@@ -665,6 +696,7 @@ int main(void)
         cmocka_unit_test(a_key_that_an_admin_changes_during_the_import_stays_so),
         cmocka_unit_test(a_host_with_a_removed_key_prevents_the_restore),
         cmocka_unit_test(a_restore_stops_at_any_failure_is_open_until_its_keys_are_admitted_and_can_be_repeated),
+        cmocka_unit_test(without_memory_a_restore_fails_and_leaves_out_no_key_or_setting),
         cmocka_unit_test(each_half_has_the_whole_timeout_and_the_map_is_founded_only_if_it_can_be),
         cmocka_unit_test(a_restore_of_other_files_stays_open_until_it_is_abandoned),
     };
