@@ -80,7 +80,10 @@ enum areg_error pulse_hear_greeting(struct peer_link *link, const struct packet 
     const enum areg_error error = host_release_screen(&client->release, packet);
     if (error == AREG_EVERSION)
         outgoing_drop(link);
-    client->has_dropped |= error == AREG_ENOTFOUND;
+    if (error == AREG_ENOTFOUND) {
+        client->has_dropped = true;
+        link_ping(link, now_ns); /* The greeting may be lost, and only waiting operations would repeat it. */
+    }
     if (error)
         return error;
     if (client->has_dropped && client->release == HOST_RELEASE_SUPPORTED) {

@@ -129,6 +129,18 @@ static void a_host_of_an_unknown_release_is_not_called_old_and_its_votes_are_ask
     assert_int_equal(hear(fixture, &vote, NULL, NULL), AREG_OK);
 }
 
+/* Direct requests repeat themselves, and cause no pings. */
+static void a_lost_greeting_is_repeated_although_no_operation_waits(void **state)
+{
+    struct fixture *fixture = *state;
+    assert_string_equal(sent(fixture), "hq");
+    fixture->now_ns += SECOND;
+    assert_int_equal(hear(fixture, &vote, NULL, NULL), AREG_ENOTFOUND);
+    assert_string_equal(sent(fixture), "hq");
+    assert_int_equal(hear(fixture, &plain_hello, NULL, NULL), AREG_ENOTFOUND);
+    assert_string_equal(sent(fixture), ""); /* not at once */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +148,7 @@ int main(void)
         WITH_FIXTURE(a_host_without_a_level_is_judged_by_the_version_in_its_status),
         WITH_FIXTURE(a_host_that_is_too_old_gets_only_greetings_and_none_of_its_votes_passes),
         WITH_FIXTURE(a_host_of_an_unknown_release_is_not_called_old_and_its_votes_are_asked_for_again),
+        WITH_FIXTURE(a_lost_greeting_is_repeated_although_no_operation_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
