@@ -11,5 +11,3 @@ foreach(name users s3_documents s3_expirer)
                         LINKER:--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free)
 endforeach()
 areg_threads_test(unit.gateway.s3.expirer)
-# GNU ld also wraps the references of ThreadSanitizer's library, and refuses hidden symbols for them.
-set_target_properties(test_gateway_s3_expirer PROPERTIES C_VISIBILITY_PRESET default)

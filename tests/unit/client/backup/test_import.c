@@ -619,11 +619,11 @@ static void a_journal_lies_in_a_pool_below_the_prefix(void **state)
 static void only_pools_that_the_prefix_reaches_need_a_compaction(void **state)
 {
     (void)state;
-    for (char digit = '0'; digit < '4'; digit++) {
+    for (const char *digit = "0123"; *digit; digit++) {
         target_open(POOL_TRANSACTIONAL);
         target_add_file_pool("b", "b/", POOL_TRANSACTIONAL);
         target_add_file_pool("c", "c/", POOL_TRANSACTIONAL);
-        file_begin(FULL_ID, (struct export_header){.floor_z = 1}, (char[]){'b', '/', digit, 0});
+        file_begin(FULL_ID, (struct export_header){.floor_z = 1}, (char[]){'b', '/', *digit, 0});
         file_end();
         assert_int_equal(import_file(0), AREG_OK);
         assert_said("pool compact b\n");

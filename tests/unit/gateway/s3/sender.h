@@ -28,7 +28,7 @@ extern char upload_id[2 * sizeof(struct areg_id) + 1];
 extern struct answer {
     const char *operation;
     unsigned status;
-    bool is_trusted;   /* its connection counts as a user's */
+    bool is_trusted;  /* its connection counts as a user's */
     char detail[256]; /* of an error */
     char body[1024];
 } reply;
