@@ -430,10 +430,11 @@ struct areg_host_status {
 typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
 /**
  * Ask the present members of all shards for their status, including those of a pending change. This needs no quorum.
- * Hosts that the cluster file names in no pool are reported if they are up.
+ * Hosts that the cluster file names in no pool are reported if they are up. A host before release 0.3.0 counts as
+ * down, and areg_detail() names the first one.
  *
- * Returns AREG_OK if at least one host answered, else AREG_EUNAVAIL, or AREG_EIO or AREG_ENOMEM if the reason is a
- * limit of this process, or AREG_EACCES if the hosts refuse this client; AREG_EINVAL, AREG_ECANCELED.
+ * Returns AREG_OK if at least one host is up, else AREG_EUNAVAIL, or AREG_EIO or AREG_ENOMEM if the reason is a limit
+ * of this process, AREG_EACCES if the hosts refuse this client, or AREG_EVERSION; AREG_EINVAL, AREG_ECANCELED.
  */
 AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg_op_options *options,
                                    areg_host_fn *each, void *arg) AREG_MUST_USE;

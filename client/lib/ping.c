@@ -4,8 +4,10 @@
 #include "client/port/direct.h"
 
 #include "client/lib/members.h"
+#include "core/level.h"
 #include "core/os/clock.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +16,12 @@ static void free_text(char **text)
     free(*text);
 }
 
-/* A host that speaks another version of the protocol is up, too. Only its status is not known. */
+/* A host of a later version of the protocol is up, too, without a status. One that is too old is in no quorum. */
+static bool is_up(const struct direct_request *asked)
+{
+    return asked->has_reply && !direct_is_too_old(asked);
+}
+
 static void tell_host(const struct found_host *known, const struct direct_request *asked, areg_host_fn *each, void *arg)
 {
     const struct slice payload = asked->reply.payload;
@@ -24,7 +31,7 @@ static void tell_host(const struct found_host *known, const struct direct_reques
     const struct areg_host_status host = {
         .id = known->id.text,
         .address = known->address,
-        .is_up = asked->has_reply,
+        .is_up = is_up(asked),
         .round_trip_us = asked->round_trip_us,
         .status = status ? status : "",
     };
@@ -54,14 +61,19 @@ static enum areg_error ping_hosts(struct areg_client *client, const struct clust
     if (hub_take_interrupt(client))
         return handle_interrupted(client);
     bool is_any_up = false;
+    char detail[HANDLE_DETAIL_BYTES] = "";
     for (unsigned i = 0; i < direct.request_count; i++) {
         const struct direct_request *asked = &direct.requests[i];
         const struct found_host *host = asked->context;
-        is_any_up |= asked->has_reply;
+        is_any_up |= is_up(asked);
+        if (direct_is_too_old(asked) && !detail[0])
+            snprintf(detail, sizeof detail, "%s " LEVEL_TOO_OLD_TEXT, host->id.text);
         if (host->is_member || asked->has_reply)
             tell_host(host, asked, each, arg);
     }
-    return is_any_up ? AREG_OK : handle_no_cluster(client);
+    if (!is_any_up && !detail[0])
+        return handle_no_cluster(client);
+    return handle_detail(client, is_any_up ? AREG_OK : AREG_EVERSION, detail);
 }
 
 /* No host has sent the list of hosts: report the seeds. */

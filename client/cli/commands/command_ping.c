@@ -108,6 +108,8 @@ static enum exit_code run_ping(struct call *call)
         code = call_fail_error(call, error, "no host answered");
     else if (error)
         code = cli_fail(call, client, error);
+    else if (areg_detail(client)[0])
+        call_warn(call, "warning: %s", areg_detail(client));
     cli_close(call, client);
     return code;
 }
@@ -118,7 +120,7 @@ const struct command command_ping = {
     .summary = "show the status of every host",
     .text = "Ask the present members of all shards for their status, including those of a pending change, and the\n"
             "cluster file's spare hosts that are up. This needs no quorum. Exit code 0 if at least one answered,\n"
-            "4 if none did, 7 if the hosts refuse this client.\n"
+            "4 if none did, 7 if the hosts refuse this client, 8 if their release is too old.\n"
             "With --json, the status and the counters of each host are printed, too.",
     .examples = "  areg ping\n"
                 "  areg ping --json | jq '.hosts[] | select(.up) | .status'\n",

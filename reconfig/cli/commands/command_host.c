@@ -47,7 +47,7 @@ struct host_row {
     char slots[16];
     char used[UNITS_TEXT_BYTES];
     char capacity[UNITS_TEXT_BYTES];
-    char state[24];
+    char state[32];
 };
 
 static unsigned count_slots(const struct map *map, unsigned host)
@@ -80,7 +80,8 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
         snprintf(row->rack, sizeof row->rack, "%s", host->rack[0] ? host->rack : "-");
         snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
         snprintf(row->slots, sizeof row->slots, "%u", count_slots(map, i));
-        snprintf(row->state, sizeof row->state, "%s%s%s", asked && host_is_there(asked) ? "up" : "down",
+        const char *state = asked && asked->is_too_old ? "older release" : "down";
+        snprintf(row->state, sizeof row->state, "%s%s%s", asked && host_is_there(asked) ? "up" : state,
                  asked && findings_of_host(view, asked).is_full ? ", full" : "", host->is_leaving ? ", leaving" : "");
         if (asked && host_capacity_bytes(asked) > 0) {
             units_print_bytes(asked->status.used_bytes.value, row->used);

@@ -4,7 +4,7 @@ static const struct {
     const char *name;
     const char *sentence;
 } exposures[] = {
-    [EXPOSURE_UNKNOWN] = {"unknown", "unknown, because no member has reported its state"},
+    [EXPOSURE_UNKNOWN] = {"unknown", "unknown, because no member has reported its state, or one runs an older release"},
     [EXPOSURE_NO_KEYS] = {"no_keys", "open to everybody: the hosts have no keys, and nothing is encrypted"},
     [EXPOSURE_PARTLY_KEYED] = {"partly_keyed", "open to everybody: some hosts have no key; see areg-reconfig secure"},
     [EXPOSURE_NOT_CLOSED] = {"not_closed",

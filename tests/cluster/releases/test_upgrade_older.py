@@ -164,6 +164,9 @@ class Older(upgrades.Upgrades):
             self.assertEqual([new.shard()[field] for field in ("health", "up", "tolerance_now")], ["at_risk", 2, 0])
             self.assertNotEqual(new.reconfig("ok-to-stop", "s1").returncode, 0)
             must(new.reconfig("ok-to-stop", "s3"))
+            ping = must(new.areg("ping"))
+            self.assertRegex(ping.stdout.decode(), r"s3 +\S+ +down")
+            self.assertEqual(advice_count(ping.stderr), 1)
 
             cluster.stop("s2")  # That is an outage, because s2 would be enough.
             for words in ["get", "k"], ["put", "k", "lost"]:

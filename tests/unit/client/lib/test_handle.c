@@ -294,6 +294,11 @@ static void reopen(struct setting *setting, const char *seeds)
     assert_int_equal(areg_open(&setting->client, seeds, NULL), AREG_OK);
 }
 
+static void count_up_hosts(const struct areg_host_status *host, void *arg)
+{
+    *(unsigned *)arg += host->is_up;
+}
+
 static void a_host_before_0_3_0_is_in_no_quorum_and_is_named_with_the_release_to_install(void **state)
 {
     struct setting *setting = *state;
@@ -303,6 +308,10 @@ static void a_host_before_0_3_0_is_in_no_quorum_and_is_named_with_the_release_to
     reopen(setting, local_hosts_seeds(setting->hosts));
     put_text(setting->client, "k", "v");
     assert_text(setting->client, "k", "v");
+    unsigned up_count = 0;
+    assert_int_equal(areg_ping(setting->client, NULL, count_up_hosts, &up_count), AREG_OK);
+    assert_int_equal(up_count, 4);
+    assert_non_null(strstr(areg_detail(setting->client), "install 0.3.0 first"));
 
     local_hosts_set_faults(setting->hosts, 3, LOCAL_0_2_0);
     reopen(setting, local_hosts_seeds(setting->hosts));
