@@ -281,6 +281,18 @@ groups:
             {{ $labels.member }} {{ $labels.member }}".
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#data-gone
 
+      - alert: AregMemberFilesLost
+        expr: member:areg_cluster_member_problem:max{problem="files_lost"}
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.member }} of cluster {{ $labels.cluster }} has lost its files
+          description: >-
+            They were deleted or replaced. It still serves, but its next start loses their data. Keep it running;
+            "areg-reconfig status" names the next step.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#files-lost
+
       - alert: AregMemberCorrupt
         expr: member:areg_cluster_member_problem:max{problem="corrupt_records"}
         for: 30s

@@ -66,6 +66,7 @@
 
 /* Since 0.4.0. */
 #define FIGURE_PENDING "pending"
+#define FIGURE_HAS_LOST_FILES "has_lost_files"
 
 /* Since 0.3.0, whose commands take it as the sign that a host knows the code ec. */
 #define FIGURE_HANDOFF_BYTES "store.handoff_bytes"

@@ -99,6 +99,8 @@ static struct config_health judge_members(const struct evidence *evidence, const
             voters_add(&health.full, i);
         if (host_is_restored(host, config))
             voters_add(&health.restored, i);
+        if (host_has_lost_files(host))
+            voters_add(&health.fileless, i);
         /* Clients with the setting `moved` find the host, as we did. */
         if (!host->new_address && strcmp(host->address, config->members[i].address) != 0)
             voters_add(&health.moved, i);
@@ -133,10 +135,10 @@ static int count_spare(struct code code, struct voters members, struct voters do
     return least(code_spare_count(code, members), sure_count < 0 ? 0 : sure_count);
 }
 
-/* The members that are up, but may not answer every client for every register. */
+/* The members that are up, but may not answer every client for every register, or not after a restart. */
 static struct voters doubtful_of(struct config_health members)
 {
-    return voters_union(members.moved, voters_union(members.cut_off, members.silent));
+    return voters_union(voters_union(members.moved, members.fileless), voters_union(members.cut_off, members.silent));
 }
 
 /* The members that have a fragment of every value. In the worst case all the others lack the same one. */
@@ -327,6 +329,16 @@ static bool may_stop_server(const struct evidence *evidence, const struct config
     return false;
 }
 
+static bool stops_fileless(const struct evidence *evidence, const struct shard *shard)
+{
+    for (unsigned i = 0; i < evidence->stopped_count; i++) {
+        const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, &evidence->stopped[i]);
+        if (host && host_has_lost_files(host) && shard_count_memberships(shard, &host->id) > 0)
+            return true;
+    }
+    return false;
+}
+
 enum shortage shard_shortage(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                              const struct host_id *stopped, unsigned stopped_count)
 {
@@ -335,6 +347,8 @@ enum shortage shard_shortage(const struct shard *shard, const struct host_asked 
     const struct shard_health after = shard_health(shard, hosts, host_count, stopped, stopped_count);
     if (shard->error || !shard->has_current)
         return SHORTAGE_MEMBERS;
+    if (stops_fileless(&evidence, shard))
+        return SHORTAGE_FILES;
     if (!may_stop_server(&evidence, &shard->current) &&
         !(shard->has_pending && may_stop_server(&evidence, &shard->pending)))
         return SHORTAGE_NONE;

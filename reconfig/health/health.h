@@ -38,6 +38,7 @@ struct config_health {
     struct voters silent;   /* of these, those that do not answer for some registers */
     struct voters losing;   /* up, and report lost values */
     struct voters restored; /* up, with a restored copy that no change has renewed yet */
+    struct voters fileless; /* up, but their files were deleted or replaced: they are lost at their next start */
 };
 
 /** Spare counts are the further failures that are tolerated in the worst case; -1: there is no quorum now. */
@@ -62,6 +63,7 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
 /** What a shard would be short of without some hosts. */
 enum shortage {
     SHORTAGE_NONE,
+    SHORTAGE_FILES,        /* the data of a stopped host whose files are lost, which may be the only copy */
     SHORTAGE_MEMBERS,      /* a quorum */
     SHORTAGE_ROOM,         /* a quorum of members that are not full */
     SHORTAGE_LINKS,        /* a quorum of members that reach each other */

@@ -44,6 +44,7 @@ static const struct row ROWS[] = {
     {FIGURE_SYNC, ROW_EQUALS, AT(status.skips_sync), "none"},
     {FIGURE_IS_READY, ROW_EQUALS, AT(status.is_unready), "false"},
     {FIGURE_HAS_LOST_DATA, ROW_EQUALS, AT(status.has_lost_data), "true"},
+    {FIGURE_HAS_LOST_FILES, ROW_EQUALS, AT(status.has_lost_files), "true"},
 
     {FIGURE_FENCE, ROW_TEXT, AT(fence), NULL},
     {FIGURE_FENCE_CAN_MEND, ROW_EQUALS, AT(status.can_mend), "true"},

@@ -38,6 +38,7 @@ struct host_status {
     bool skips_sync;
     bool is_unready;
     bool has_lost_data;
+    bool has_lost_files; /* it runs on files that its next start will not find */
 
     bool is_waiting;  /* it has just started, and does not serve until other members have answered it */
     bool is_fenced;   /* it does not serve, because its data directory went back in time or is damaged */

@@ -340,6 +340,11 @@ bool host_keeps_data(const struct host_asked *host, const struct config *current
            (host_is_restored(host, current) && lacks_current && !knows_as_final(host, current));
 }
 
+bool host_has_lost_files(const struct host_asked *host)
+{
+    return host_is_there(host) && host->status.has_lost_files && !host->status.has_lost_data;
+}
+
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
 {
     return host->status.has_genesis && !config_id_equal(host->status.genesis, cluster);

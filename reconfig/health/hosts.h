@@ -89,6 +89,8 @@ bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
 bool host_is_restored(const struct host_asked *host, const struct config *config);
 /** Whether the host was restored, and has data of this shard in a configuration before `current`. */
 bool host_keeps_data(const struct host_asked *host, const struct config *current);
+/** Whether the host still has its data, but only in files that were deleted or replaced. */
+bool host_has_lost_files(const struct host_asked *host);
 /** Whether the host reports another cluster file than the one with this digest. */
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 

@@ -43,6 +43,7 @@ const char *member_problem_name(enum member_problem problem)
         [PROBLEM_CATCHING_UP] = "catching_up",
         [PROBLEM_LACKS_FRAGMENTS] = "lacks_fragments",
         [PROBLEM_CORRUPT_RECORDS] = "corrupt_records",
+        [PROBLEM_FILES_LOST] = "files_lost",
     };
     return NAMES[problem];
 }

@@ -46,6 +46,7 @@ enum member_problem {
     PROBLEM_CATCHING_UP,
     PROBLEM_LACKS_FRAGMENTS,
     PROBLEM_CORRUPT_RECORDS,
+    PROBLEM_FILES_LOST,
     PROBLEM_COUNT,
 };
 /** "cannot_reach". */

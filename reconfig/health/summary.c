@@ -25,6 +25,7 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
             [PROBLEM_CATCHING_UP] = lack.is_catching_up,
             [PROBLEM_LACKS_FRAGMENTS] = !lack.is_catching_up && lack_repairable_count(lack) > 0,
             [PROBLEM_CORRUPT_RECORDS] = lack.bad_record_count > 0,
+            [PROBLEM_FILES_LOST] = host_has_lost_files(host),
         }};
     if (state == MEMBER_SILENT && host->status.has_lost_data)
         member.has_problem[PROBLEM_DATA_GONE] = true;

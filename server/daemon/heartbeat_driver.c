@@ -288,6 +288,8 @@ static uint64_t take_turn(struct heartbeat_driver *driver)
         if (driver->connections[i].contact)
             log_contact(driver, &driver->connections[i], now_ns);
     host_watch_descriptors(host);
+    if (host->store)
+        troubles_watch_files(&host->troubles, host->store, host->data);
     end_flush(driver, now_ns);
     const uint64_t wake_ns =
         u64_min(heartbeat_wake_ns(heartbeat), driver->flush_end_ns ? driver->flush_end_ns : UINT64_MAX);

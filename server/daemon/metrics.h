@@ -49,7 +49,7 @@ struct metrics {
     struct settings settings;
     struct replica_counters replica;
     bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
-    bool is_ready, can_decide, can_compact, has_lost_data, is_restored, can_mend, has_index;
+    bool is_ready, can_decide, can_compact, has_lost_data, has_lost_files, is_restored, can_mend, has_index;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us, now_ns;
     int64_t scrub_age_s;
     double messages_per_batch;
@@ -129,6 +129,8 @@ static const struct metric METRICS[] = {
         .label = "sync"),
     GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,
         "`true`: the host is fenced, or started with an empty directory though the other hosts know it with data"),
+    GAUGE(FIGURE_HAS_LOST_FILES, "", has_lost_files,
+        "`true`: its files were deleted or replaced; it serves, but its next start loses the data; since 0.4.0"),
     GAUGE("map_serial", "", map_serial, "serial number of the host's copy of the map; 0: it has none; since 0.2.0"),
     GAUGE(FIGURE_RESTORED, "", is_restored,
         "`true`: the host still serves a configuration from before `aregd --accept-data`; since 0.2.0"),

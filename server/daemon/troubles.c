@@ -75,6 +75,20 @@ void troubles_watch_room(struct troubles *troubles, struct store *store)
         log_write(troubles->log, LOG_INFO, "there is room again");
 }
 
+void troubles_watch_files(struct troubles *troubles, const struct store *store, const char *path)
+{
+    const bool are_lost = store_has_lost_files(store);
+    if (atomic_exchange(&troubles->has_lost_files, are_lost) == are_lost)
+        return;
+    if (are_lost)
+        log_write(troubles->log, LOG_ERROR,
+                  "files in %s were deleted or replaced. This host still serves, but its next start loses their data. "
+                  "Keep it running, and run: areg-reconfig status",
+                  path);
+    else
+        log_write(troubles->log, LOG_INFO, "the files in %s are back", path);
+}
+
 void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request)
 {
     char key[KEY_TEXT_BYTES];

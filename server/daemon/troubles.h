@@ -14,6 +14,7 @@
 struct troubles {
     const struct log *log;               /* borrowed */
     atomic_uint_least64_t refused_bytes; /* the fragment that was logged as too large; 0: there is room again */
+    atomic_bool has_lost_files;          /* as last logged */
     struct log_limit shortages;          /* of room, of descriptors, and of an address to listen on */
     struct log_limit damaged;
     struct log_limit lacks;
@@ -28,6 +29,8 @@ void troubles_init(struct troubles *troubles, const struct log *log);
 void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes);
 /** Log it if the fragment that was logged as refused fits now. Costs nothing if there is none. */
 void troubles_watch_room(struct troubles *troubles, struct store *store);
+/** Log it if the store's files in the directory `path` have gone, or are back. It does not touch the disk. */
+void troubles_watch_files(struct troubles *troubles, const struct store *store, const char *path);
 
 void troubles_note_damage(struct troubles *troubles, uint64_t now_ns, const struct request *request);
 /** The same for a MESSAGE_MARK of damage, which may also be that of a whole record. */

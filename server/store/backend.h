@@ -101,6 +101,7 @@ struct store {
     bool has_other_fragments; /* see store_fragments_match() */
     _Atomic uint64_t checkpoint_count;
     atomic_bool is_stalled; /* the last checkpoint has failed */
+    atomic_bool has_lost_files;
 };
 
 /** The store's counters, kept so that no scan is needed. One small record, written by every commit that changes it. */

@@ -264,6 +264,11 @@ bool store_was_upgraded(const struct store *store)
     return store->was_upgraded;
 }
 
+bool store_has_lost_files(const struct store *store)
+{
+    return store->has_lost_files;
+}
+
 enum areg_error store_checkpoint(struct store *store)
 {
     return store->backend->checkpoint(store);

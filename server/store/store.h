@@ -73,6 +73,11 @@ void store_set_quota(struct store *store, uint64_t quota_bytes, uint64_t reserve
 bool store_was_upgraded(const struct store *store);
 /** False if the file of fragments seemed missing, cut off or replaced when the store was opened. Thread-safe. */
 bool store_fragments_match(const struct store *store);
+/**
+ * Whether files of the open store were deleted or replaced. The store still works, but their data ends when it is
+ * closed. The store's thread looks once a second, so this call never waits for the disk. Thread-safe.
+ */
+bool store_has_lost_files(const struct store *store);
 
 /* ---------------------------------------------------------------- damage of the index */
 

@@ -69,6 +69,7 @@ struct lmdb_store {
     MDB_env *env;
     MDB_dbi tables[TABLE_COUNT];
     struct directory directory;
+    struct data_files files;
     struct disk_traits traits;
     uint32_t page_bytes; /* of the index: those of the system that has made it */
     bool sync;

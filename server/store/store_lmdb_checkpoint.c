@@ -307,6 +307,13 @@ static void blocks_reclaim(struct lmdb_store *store)
     pthread_mutex_unlock(&store->writer_lock);
 }
 
+static void files_watch(struct lmdb_store *store)
+{
+    const enum areg_error error = data_files_check(&store->files);
+    if (error != AREG_EIO)
+        store->base.has_lost_files = error != AREG_OK;
+}
+
 static void *thread_run(void *arg)
 {
     struct lmdb_store *const store = arg;
@@ -323,6 +330,8 @@ static void *thread_run(void *arg)
         const bool is_wanted =
             store->is_checkpoint_due || store->base.is_stalled || store->layers[LAYER_FROZEN] || is_idle;
         pthread_mutex_unlock(&store->writer_lock);
+        if (is_tick)
+            files_watch(store);
         if (is_tick && store->traits.cannot_reserve)
             ballast_adjust(store->directory.descriptor);
         if (is_wanted)

@@ -201,3 +201,39 @@ enum areg_error directory_check(const struct directory *directory, const struct 
         snprintf(why, STORE_WHY_BYTES, "%.150s: cannot open the database: %.60s", guard->path, strerror(code));
     return code ? disk_error(code) : error;
 }
+
+/* ---------------------------------------------------------------- the files of a running store */
+
+static const char *const DATA_FILE_NAMES[DATA_FILE_COUNT] = {"data.mdb", "wal.0", "wal.1", "fragments"};
+
+enum areg_error data_files_note(struct data_files *files, const struct directory *directory, const char *path,
+                                char why[STORE_WHY_BYTES])
+{
+    snprintf(files->path, sizeof files->path, "%s", path);
+    for (unsigned i = 0; i < DATA_FILE_COUNT; i++) {
+        struct stat status;
+        if (fstatat(directory->descriptor, DATA_FILE_NAMES[i], &status, 0) != 0) {
+            snprintf(why, STORE_WHY_BYTES, "%.150s/%.16s: %.60s", path, DATA_FILE_NAMES[i], strerror(errno));
+            return AREG_EIO;
+        }
+        files->at[i] = (struct file_identity){status.st_dev, status.st_ino};
+    }
+    return AREG_OK;
+}
+
+/* It goes by the path, because the descriptor follows a directory that was moved, or hidden by a mount. */
+enum areg_error data_files_check(const struct data_files *files)
+{
+    enum areg_error error = AREG_OK;
+    for (unsigned i = 0; i < DATA_FILE_COUNT; i++) {
+        char path[PATH_MAX + sizeof "/fragments"];
+        struct stat status;
+        snprintf(path, sizeof path, "%s/%s", files->path, DATA_FILE_NAMES[i]);
+        const bool is_found = stat(path, &status) == 0;
+        if (!is_found && errno != ENOENT && errno != ENOTDIR)
+            error = AREG_EIO;
+        else if (!is_found || status.st_dev != files->at[i].device || status.st_ino != files->at[i].number)
+            return AREG_ENOTFOUND;
+    }
+    return error;
+}

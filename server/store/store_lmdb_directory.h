@@ -9,9 +9,23 @@
 #include "server/store/store_lmdb_guard.h"
 #include "server/store/store_lmdb_index.h"
 
+#include <limits.h>
+
+/* The index, the two files of the log, and the fragments. */
+enum { DATA_FILE_COUNT = 4 };
+
 struct directory {
     int descriptor;
     int lock_file;
+};
+
+/** Which files a store has open. An open file keeps its number, so no other file can get it. */
+struct data_files {
+    char path[PATH_MAX]; /* of the directory */
+    struct file_identity {
+        uint64_t device;
+        uint64_t number;
+    } at[DATA_FILE_COUNT];
 };
 
 /** Open and lock it. The lock ends with the process. AREG_EBUSY, AREG_EIO. Call directory_close() in any case. */
@@ -29,5 +43,14 @@ enum areg_error directory_check(const struct directory *directory, const struct 
                                 struct index_summary *summary, char why[STORE_WHY_BYTES]) MUST_USE;
 /** Write the pid into the lock file, once the store is complete. AREG_EFULL, AREG_EIO. */
 enum areg_error directory_sign(const struct directory *directory, const char *path, char why[STORE_WHY_BYTES]) MUST_USE;
+
+/** Note the files of a store that is complete. AREG_EIO. */
+enum areg_error data_files_note(struct data_files *files, const struct directory *directory, const char *path,
+                                char why[STORE_WHY_BYTES]) MUST_USE;
+/**
+ * Whether the next start would find these files. It may block on a bad disk. AREG_ENOTFOUND: one is missing, or another
+ * file has its name. AREG_EIO: that is unknown.
+ */
+enum areg_error data_files_check(const struct data_files *files) MUST_USE;
 
 #endif

@@ -333,6 +333,8 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
         error = fragments_open(store, &summary, why);
     if (error == AREG_OK && !is_new && !has_position)
         error = log_begin(store, &summary, why);
+    if (error == AREG_OK)
+        error = data_files_note(&store->files, &store->directory, options->path, why);
     if (error)
         return error;
     store->has_log = true;

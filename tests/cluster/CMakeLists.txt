@@ -201,6 +201,7 @@ cluster_test(damage smoke LONG_WITH_SANITIZER)
 cluster_test(fence smoke NO_SANITIZER)
 cluster_more(fence long ALONE BUILD release ENVIRONMENT AREG_TEST_SECONDS=10
              CASE WentBack.test_a_copy_of_a_loaded_host_is_fenced)
+cluster_test(lost_files smoke NO_SANITIZER)
 cluster_test(old_copies suite)
 cluster_more(old_copies long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(recover suite NO_SANITIZER)

@@ -109,7 +109,7 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
     const bool is_catching_up = findings_lack(view, host).is_catching_up;
     char state_text[STATE_TEXT_BYTES];
     *row = (struct host_row){.is_notable = findings.state != MEMBER_UP || findings.is_full || is_catching_up ||
-                                           is_leaving || host_is_nearly_full(host)};
+                                           is_leaving || host_is_nearly_full(host) || host_has_lost_files(host)};
     snprintf(row->rack, sizeof row->rack, "%s", mapped && mapped->rack[0] ? mapped->rack : "-");
     snprintf(row->slots, sizeof row->slots, slots.count == slots.wanted_count ? "%u" : "%u -> %u", slots.count,
              slots.wanted_count);
@@ -119,10 +119,11 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
         units_print_bytes(host->status.used_bytes.value, row->used);
     if (host->status.free_bytes.is_known)
         units_print_bytes(host->status.free_bytes.value, row->free);
-    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
+    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
              state_text_of(findings.state, host, rebuilds(admin, next, &host->id), state_text),
-             findings.is_full ? ", full" : "", is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
-             is_leaving ? ", leaving" : "", host->status.skips_sync ? ", sync none" : "");
+             host_has_lost_files(host) ? ", files lost" : "", findings.is_full ? ", full" : "",
+             is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_leaving ? ", leaving" : "",
+             host->status.skips_sync ? ", sync none" : "");
 }
 
 /* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
@@ -242,6 +243,7 @@ static void print_facts_json(struct json_writer *json, const struct cluster_view
     json_end_array(json);
     json_bool(json, "fenced", findings->state == MEMBER_FENCED);
     json_bool(json, "waiting", findings->state == MEMBER_WAITING);
+    json_bool(json, "files_lost", host_has_lost_files(host));
     if (host->status.repair.shards.text)
         lack_print_json(json, "lacks", findings_lack(view, host));
     else
@@ -447,7 +449,8 @@ const struct command command_ok_to_stop = {
     .summary = "check whether hosts may be stopped for a while",
     .text = "Check whether every shard can still read and write while these hosts are stopped, besides those that are\n"
             "down, fenced, full or cut off from others, and whether every value keeps enough fragments. Values that\n"
-            "are lost already do not count. A host that is full or lacks fragments may stop while a quorum remains.\n\n"
+            "are lost already do not count. A host that is full or lacks fragments may stop while a quorum remains.\n"
+            "A member whose files were deleted or replaced may never stop: that would lose its data.\n\n"
             "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
     .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
     .word_count_min = 1,

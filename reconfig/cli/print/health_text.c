@@ -51,6 +51,7 @@ static void print_problems(FILE *to, const struct shard *shard, const struct sha
     print_lacking(to, shard, health);
     print_moved(to, shard, health);
     print_named(to, "not yet told of the end of the last change", shard, health->unaware, (struct voters){0});
+    print_named(to, "files lost", shard, health->current.fileless, health->pending.fileless);
     print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
     if (health->current.cut_off.bits || health->pending.cut_off.bits)
         fputs("; some members cannot reach each other", to);
@@ -109,6 +110,11 @@ void findings_print_refusal(FILE *to, const struct shard *shard, const struct sh
 {
     switch (shortage) {
     case SHORTAGE_NONE:
+        break;
+    case SHORTAGE_FILES:
+        fputs("would lose the data of a host whose files were deleted or replaced, which may be the only copy; "
+              "first move its slots: see areg-reconfig status",
+              to);
         break;
     case SHORTAGE_MEMBERS:
         print_missing_quorum(to, shard, health);
@@ -303,6 +309,12 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
         const struct host_findings findings = findings_of_host(view, host);
         if (!findings.is_member || findings.state == MEMBER_STRANGER)
             continue;
+        if (host_has_lost_files(host))
+            fprintf(
+                to,
+                "warning: files of %s were deleted or replaced. It still serves, but its next start loses their "
+                "data\n  if they were only moved, move them back; otherwise keep it running until it has no slots\n",
+                host->id.text);
         if (findings.state == MEMBER_FOREIGN) {
             warn_of_other_cluster(to, cluster, view, host);
             continue;

@@ -315,6 +315,10 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: start it with an empty directory, and repeat the command",
                      id);
+    else if (host_has_lost_files(host))
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "files of %s were deleted or replaced: restart it once it has no slots, and repeat the command",
+                     id);
 }
 
 #define RESCUE_ADVICE "if too many hosts are lost, use areg-reconfig rescue (status shows the command)"

@@ -151,6 +151,20 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
     return wait.host_count > 0 ? wait : revive;
 }
 
+/* A host without its files may have the only copy of a value, so it runs until other hosts have taken its slots. */
+static struct remedy add_fileless(const struct cluster_view *view, const struct shard *shard, struct remedy remedy)
+{
+    const struct voters fileless = shard_health(shard, view->hosts, view->host_count, NULL, 0).current.fileless;
+    if (!fileless.bits || (remedy.step != REMEDY_NONE && remedy.step != REMEDY_REPLACE_HOSTS))
+        return remedy;
+    remedy.step = REMEDY_REPLACE_HOSTS;
+    for (struct voters left = fileless; left.bits;) {
+        const struct host_id id = shard->current.members[voters_take_first(&left)].id;
+        remedy_add(&remedy, &(struct remedy){.host_count = 1, .hosts = {{id, SUCCESSOR_OTHER}}});
+    }
+    return remedy;
+}
+
 /* The map has no incarnation of a host that was down at the founding, and so asks for no other one. */
 static bool is_wanted(const struct config *wanted, const struct config *last, const struct host_id *id)
 {
@@ -289,8 +303,8 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
             continue;
         struct shard_facts facts = shard_facts_of(view, shard, if_down);
         facts.is_restored &= !PLANTED(PLANT_ADVICE_IGNORES_RESTORE);
-        const struct remedy remedy =
-            leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts, if_down, may_go_back));
+        const struct remedy own = remedy_with_all_data(view, shard, &facts, if_down, may_go_back);
+        const struct remedy remedy = leave_to_rebalancer(view, shard, add_fileless(view, shard, own));
         if (rank_of(view, &remedy, is_pending) > rank_of(view, &chosen, is_pending))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)

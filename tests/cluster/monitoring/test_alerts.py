@@ -111,6 +111,7 @@ class Logic(unittest.TestCase):
             "denied": "Denied", "stranger": "AddressTaken", "starting": "Starting", "data_gone": "DataGone",
             "fenced": "Fenced", "other_cluster": "OtherClusterFile", "new_address": "Moved", "stalled": "Stalled",
             "catching_up": "CatchingUp", "lacks_fragments": "LacksFragments", "corrupt_records": "Corrupt",
+            "files_lost": "FilesLost",
         }  # fmt: skip
         page = view(1, 5, 1, 0, "", **{problem: problem for problem in alerts}) | view(1, new_address="down")
         story = Story(5 * MINUTE).add(40 * MINUTE, page)

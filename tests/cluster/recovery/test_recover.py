@@ -191,6 +191,12 @@ class Rows(DisasterTest):
         self.empty("s2")
         self.follow()
 
+    @row("files lost")
+    def test_a_host_whose_files_were_deleted_is_replaced_while_it_runs(self) -> None:
+        self.start()
+        shutil.rmtree(self.cluster.dir / "s2")
+        self.follow()
+
     @row("has corrupt records")
     def test_a_host_with_corrupt_records_is_rebuilt_together_with_a_dead_one(self) -> None:
         self.start()

@@ -207,6 +207,27 @@ static void a_host_may_not_stop_if_different_problems_together_have_used_up_the_
     assert_int_equal(stop(1 << 1), SHORTAGE_NONE);
 }
 
+static void a_host_without_its_files_counts_as_lost_and_may_never_stop(void **state)
+{
+    (void)state;
+    static const char FILELESS[] = "\"has_lost_files\":true";
+    reported_init(&cluster, "repl:5");
+    set_each(1 << 0, "", FILELESS);
+    assert_int_equal(judge(0).health, HEALTH_DEGRADED);
+    assert_int_equal(judge(0).read_spare_count, 1);
+    assert_int_equal(judge(0).spare_count, 2);
+    assert_int_equal(stop(1 << 0), SHORTAGE_FILES);
+    assert_int_equal(stop(1 << 4), SHORTAGE_NONE);
+    assert_int_equal(stop(1 << 3 | 1 << 4), SHORTAGE_MIXED);
+    cluster.hosts[0].facts.is_stalled = true;
+    assert_int_equal(stop(1 << 0), SHORTAGE_FILES);
+
+    set_each(0x1F, "", FILELESS);
+    assert_int_equal(judge(0).health, HEALTH_AT_RISK);
+    set_each(1 << 0, "", "\"has_lost_files\":true,\"has_lost_data\":true,\"fence\":{\"state\":\"went_back\"}");
+    assert_int_equal(stop(1 << 0), SHORTAGE_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +242,7 @@ int main(void)
         cmocka_unit_test(a_full_host_may_stop_while_a_quorum_remains),
         cmocka_unit_test(a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_always_stop),
         cmocka_unit_test(a_host_may_not_stop_if_different_problems_together_have_used_up_the_tolerance),
+        cmocka_unit_test(a_host_without_its_files_counts_as_lost_and_may_never_stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,6 +76,16 @@ static void nobody_is_told_to_empty_a_fenced_host_that_the_others_cannot_rebuild
                         "next: start 2 new hosts, and run: areg-reconfig rescue s0=NEW@ADDRESS s1=NEW@ADDRESS\n");
 }
 
+static void nobody_is_told_to_restart_a_host_that_runs_without_its_files(void **state)
+{
+    (void)state;
+    reported_init(&cluster, "repl:3");
+    reported_set(&cluster, 1, "", "", "\"has_lost_files\":true");
+    assert_string_equal(text(), "next: start a new host, and run: areg-reconfig apply replace s1 NEW@ADDRESS\n");
+    lose_disk(0, 0);
+    assert_non_null(strstr(text(), "apply replace s0 s0 replace s1 NEW@ADDRESS\n"));
+}
+
 static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
 {
     (void)state;
@@ -147,6 +157,7 @@ int main(void)
         cmocka_unit_test(a_healthy_cluster_needs_no_step),
         cmocka_unit_test(nobody_is_told_to_delete_a_value_while_a_member_is_away),
         cmocka_unit_test(nobody_is_told_to_empty_a_fenced_host_that_the_others_cannot_rebuild),
+        cmocka_unit_test(nobody_is_told_to_restart_a_host_that_runs_without_its_files),
         cmocka_unit_test(a_rescue_names_the_hosts_that_any_shard_has_lost),
         cmocka_unit_test(no_change_is_advised_while_one_is_pending_in_another_shard),
         cmocka_unit_test(a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up),
