@@ -184,7 +184,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Cluster {{ $labels.cluster }} has removed a host that was down
+          summary: Cluster {{ $labels.cluster }} has removed a host that had failed
           description: >-
             The other hosts began to rebuild its data {{ $value | humanizeDuration }} ago. "areg-reconfig status" names
             the host; repair it, and add it again.

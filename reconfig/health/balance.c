@@ -20,22 +20,34 @@ bool host_is_obstacle(const struct map *map, unsigned position, const struct clu
     const size_t room = OBSTACLE_TEXT_BYTES;
     struct host_set lost = {0};
     host_set_add(&lost, position);
-    if (asked && asked->denial)
+    switch (map_host_state(map, position, asked)) {
+    case MEMBER_UP:
+    case MEMBER_WAITING:
+        return false;
+    case MEMBER_DENIED:
         snprintf(why, room, "%s denies access: %s", id, denial_sentence(asked->denial));
-    else if (asked && asked->is_too_old)
+        break;
+    case MEMBER_TOO_OLD:
         snprintf(why, room, "%s " LEVEL_TOO_OLD_TEXT, id);
-    else if (!asked || !host_is_there(asked))
+        break;
+    case MEMBER_UNASKED:
+    case MEMBER_DOWN:
+    case MEMBER_STRANGER:
         snprintf(why, room,
                  map_can_spare(map, &lost, view)
                      ? "%s does not answer: start it, or run: areg-reconfig host remove %s"
                      : "%s does not answer: start it, or run: areg-reconfig apply replace %s NEW@ADDRESS",
                  id, id);
-    else if (asked->status.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
+        break;
+    case MEMBER_STALLED:
+    case MEMBER_FENCED:
+    case MEMBER_FOREIGN:
         snprintf(why, room, "%s does not serve: see its log, and areg-reconfig status", id);
-    else if (host->incarnation ? host->incarnation != asked->hello.incarnation : asked->status.has_lost_data)
+        break;
+    case MEMBER_SILENT:
         snprintf(why, room, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s", id, id);
-    else
-        return false;
+        break;
+    }
     return true;
 }
 

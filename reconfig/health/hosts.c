@@ -350,9 +350,13 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
     return host->status.has_genesis && !config_id_equal(host->status.genesis, cluster);
 }
 
-enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
+/*
+ * The one judgement of whether a host serves: as `member`, whose incarnation may be 0 for any. `status` is its answer
+ * to the question whether it has that member's data.
+ */
+static enum member_state judge_host(const struct host_asked *host, const struct member *member,
+                                    struct config_id cluster, enum reply_status status)
 {
-    const struct member *member = &config->members[member_index];
     if (host && host->is_too_old)
         return MEMBER_TOO_OLD;
     if (!host || !host->is_up)
@@ -361,11 +365,27 @@ enum member_state member_state(const struct config *config, unsigned member_inde
         return MEMBER_STRANGER;
     if (host->status.is_fenced)
         return MEMBER_FENCED;
-    const enum reply_status status = probed_status(config, host);
     const bool has_directory = member->incarnation == 0 || member->incarnation == host->hello.incarnation;
-    if (has_directory && (status == REPLY_BUSY || (host->status.is_waiting && status != REPLY_UNKNOWN_CONFIG)))
-        return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
-    if (has_directory && status != REPLY_UNKNOWN_CONFIG)
-        return host->facts.is_stalled ? MEMBER_STALLED : MEMBER_UP;
-    return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
+    if (!has_directory || status == REPLY_UNKNOWN_CONFIG)
+        return host_is_foreign(host, cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
+    if (host->facts.is_stalled)
+        return MEMBER_STALLED;
+    if (status == REPLY_BUSY || host->status.is_waiting)
+        return host_is_foreign(host, cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
+    return MEMBER_UP;
+}
+
+enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
+{
+    return judge_host(host, &config->members[member_index], config->cluster,
+                      host ? probed_status(config, host) : REPLY_OK);
+}
+
+/* The map has no incarnation of a host that was down at the founding. The host's own report then stands in. */
+enum member_state map_host_state(const struct map *map, unsigned position, const struct host_asked *host)
+{
+    const struct member member = {.id = map->hosts[position].id, .incarnation = map->hosts[position].incarnation};
+    const bool lacks_data =
+        host && (host_is_foreign(host, map->cluster) || (member.incarnation == 0 && host->status.has_lost_data));
+    return judge_host(host, &member, map->cluster, lacks_data ? REPLY_UNKNOWN_CONFIG : REPLY_OK);
 }

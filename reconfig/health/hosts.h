@@ -4,6 +4,7 @@
 
 #include "client/port/direct.h"
 #include "core/cluster/figures.h"
+#include "core/cluster/map.h"
 #include "reconfig/health/facts.h"
 #include "reconfig/health/host_status.h"
 #include "reconfig/health/inquiry.h"
@@ -96,5 +97,7 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);
+/** The same for the host at this position of the map. With the incarnation that the map wants, it counts as up. */
+enum member_state map_host_state(const struct map *map, unsigned position, const struct host_asked *host);
 
 #endif

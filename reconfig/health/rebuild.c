@@ -26,37 +26,77 @@ static const struct host_asked *asked_at(const struct cluster_view *view, unsign
 
 /* ---------------------------------------------------------------- who is down */
 
-static struct host_set find_reached(const struct cluster_view *view)
+static enum member_state state_at(const struct cluster_view *view, unsigned position)
+{
+    return map_host_state(view->shards.map, position, asked_at(view, position));
+}
+
+static struct host_set find_heard(const struct cluster_view *view)
 {
     const struct map *map = view->shards.map;
-    struct host_set reached = {0};
+    struct host_set all = {0};
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct host_asked *host = asked_at(view, i);
-        if (!host || (!host_is_there(host) && !host->is_too_old)) /* An upgrade brings such a host back. */
+        if (!host || !host_is_there(host))
             continue;
-        host_set_add(&reached, i);
         struct json_reader reader = status_heard_reader(&host->status);
         for (struct heard_peer heard; host->status.heard.text && status_next_heard(&reader, &heard);)
             if (heard.age_ms <= HEARD_MS_MAX && map_host_index(map, &heard.id) >= 0)
-                host_set_add(&reached, (unsigned)map_host_index(map, &heard.id));
+                host_set_add(&all, (unsigned)map_host_index(map, &heard.id));
     }
-    return reached;
+    return all;
 }
 
-static struct rebuild_outlook find_down(const struct cluster_view *view)
+static bool has_lost_files(const struct cluster_view *view, unsigned position)
+{
+    const struct host_asked *host = asked_at(view, position);
+    return host && host_has_lost_files(host);
+}
+
+static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
     struct rebuild_outlook outlook = {.after_s = map ? map_rebuild_after_s(map) : 0};
     if (outlook.after_s == 0)
         return outlook;
-    const struct host_set reached = find_reached(view);
+    const struct host_set heard = find_heard(view);
     for (unsigned i = 0; i < map->host_count; i++) {
-        if (host_set_has(&reached, i) || map->hosts[i].weight == 0)
+        const enum member_state state = state_at(view, i);
+        if (map->hosts[i].weight == 0)
             continue;
-        host_set_add(&outlook.down, i);
-        outlook.down_count++;
+        if ((state == MEMBER_DOWN || state == MEMBER_STRANGER) && !host_set_has(&heard, i)) {
+            host_set_add(&outlook.down, i);
+            outlook.down_count++;
+        } else if (state == MEMBER_STALLED || state == MEMBER_FENCED ||
+                   (state == MEMBER_UP && has_lost_files(view, i))) {
+            host_set_add(&outlook.failed, i);
+            outlook.failed_count++;
+        } else if (state != MEMBER_UP) {
+            host_set_add(&outlook.spared, i);
+        }
     }
     return outlook;
+}
+
+const char *rebuild_why_spared(const struct cluster_view *view, unsigned position)
+{
+    static const char *const REASONS[MEMBER_TOO_OLD + 1] = {
+        [MEMBER_SILENT] = "it runs with an empty directory",
+        [MEMBER_DENIED] = "it runs, but the connection is denied",
+        [MEMBER_WAITING] = "it waits for other members",
+        [MEMBER_FOREIGN] = "it was started from another cluster file",
+        [MEMBER_TOO_OLD] = "it only needs an upgrade",
+    };
+    const char *reason = REASONS[state_at(view, position)];
+    return reason ? reason : "other hosts still reach it";
+}
+
+static struct host_set find_removable(const struct rebuild_outlook *outlook)
+{
+    struct host_set hosts = outlook->down;
+    for (size_t i = 0; i < sizeof hosts.words / sizeof hosts.words[0]; i++)
+        hosts.words[i] |= outlook->failed.words[i];
+    return hosts;
 }
 
 /* ---------------------------------------------------------------- outages */
@@ -78,30 +118,48 @@ static const char *find_dark_rack(const struct map *map, const struct host_set *
     return NULL;
 }
 
-static bool is_outage(const struct cluster_view *view, struct rebuild_outlook *outlook)
+/* After a restore, the hosts that were not restored are fenced or empty, and only the rescue may write a map. */
+static bool awaits_rescue(const struct cluster_view *view)
+{
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        for (unsigned i = 0; shard->has_current && i < shard->current.member_count; i++) {
+            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &shard->current.members[i].id);
+            if (host && host_is_restored(host, &shard->current))
+                return true;
+        }
+    return shards_await_leap(&view->shards) || shards_have_unfinished_rescue(&view->shards);
+}
+
+/* A host without its files still serves, so it is no sign of an outage. */
+static bool is_outage(const struct cluster_view *view, char why[REBUILD_WHY_BYTES])
 {
     const struct map *map = view->shards.map;
-    const char *rack = find_dark_rack(map, &outlook->down);
+    struct host_set missing = {0};
     unsigned count = 0;
     unsigned missing_count = 0;
     bool lacks_quorum = false;
     for (unsigned i = 0; i < map->host_count; i++) {
-        char why[OBSTACLE_TEXT_BYTES];
+        char cause[OBSTACLE_TEXT_BYTES];
         const bool counts = map->hosts[i].weight > 0 || map->hosts[i].is_leaving;
         count += counts;
-        missing_count += counts && host_is_obstacle(map, i, view, why);
+        if (counts && host_is_obstacle(map, i, view, cause)) {
+            host_set_add(&missing, i);
+            missing_count++;
+        }
     }
+    const char *rack = find_dark_rack(map, &missing);
     for (unsigned i = 0; i < view->shards.count; i++)
         lacks_quorum |= view->shards.at[i].error != AREG_OK;
     if (missing_count > u64_max(1, count / OUTAGE_SHARE))
-        snprintf(outlook->obstacle, sizeof outlook->obstacle, "%u of %u hosts do not serve, which looks like an outage",
-                 missing_count, count);
+        snprintf(why, REBUILD_WHY_BYTES, "%u of %u hosts do not serve, which looks like an outage", missing_count,
+                 count);
     else if (rack)
-        snprintf(outlook->obstacle, sizeof outlook->obstacle, "the whole rack %s is down, which looks like an outage",
-                 rack);
-    else if (lacks_quorum || shards_await_leap(&view->shards))
-        snprintf(outlook->obstacle, sizeof outlook->obstacle, "a shard has no quorum, or a rescue is not complete");
-    return outlook->obstacle[0] != 0;
+        snprintf(why, REBUILD_WHY_BYTES, "the whole rack %s is down, which looks like an outage", rack);
+    else if (lacks_quorum || awaits_rescue(view))
+        snprintf(why, REBUILD_WHY_BYTES, "a shard has no quorum, or a rescue is not complete");
+    else
+        return false;
+    return true;
 }
 
 /* ---------------------------------------------------------------- the edit */
@@ -146,7 +204,8 @@ static bool has_room(const struct cluster_view *view, struct map_edit *edit)
     for (unsigned i = 0; i < edited->host_count; i++) {
         const struct host_asked *host = asked_at(view, i);
         if (bytes[i] > 0 && host_set_has(&edit->down, i))
-            return map_edit_refuse(edit, "%s would get slots, but does not serve", edited->hosts[i].id.text);
+            return map_edit_refuse(edit, "%s would get slots, but %s", edited->hosts[i].id.text,
+                                   has_lost_files(view, i) ? "has lost its files" : "does not serve");
         if (bytes[i] > 0 && 100 * (bytes[i] + (double)host->status.used_bytes.value) >
                                 FULL_PERCENT_MAX * (double)host_capacity_bytes(host))
             return map_edit_refuse(edit, "the other hosts lack the room: %s would be more than %d %% full",
@@ -163,7 +222,7 @@ static bool make_edit(const struct cluster_view *view, const struct host_set *lo
         return map_edit_refuse(edit, "changes are paused; run: areg-reconfig resume");
     for (unsigned i = 0; i < map->host_count; i++) {
         char why[OBSTACLE_TEXT_BYTES];
-        if (host_is_obstacle(map, i, view, why))
+        if (host_is_obstacle(map, i, view, why) || has_lost_files(view, i))
             host_set_add(&edit->down, i);
         if (host_set_has(lost, i) && !map_edit_remove_host(edit, &map->hosts[i].id))
             return false;
@@ -174,15 +233,68 @@ static bool make_edit(const struct cluster_view *view, const struct host_set *lo
     return map_edit_finish(edit) && has_room(view, edit);
 }
 
+/* ---------------------------------------------------------------- the outlook */
+
+/* False: `why` has the obstacle. */
+static bool can_edit(const struct cluster_view *view, const struct host_set *lost, char why[REBUILD_WHY_BYTES])
+{
+    struct map_edit edit;
+    const bool is_made = map_edit_begin(&edit, view->shards.map) && make_edit(view, lost, &edit);
+    if (!is_made)
+        snprintf(why, REBUILD_WHY_BYTES, "%s", edit.why);
+    map_edit_fini(&edit);
+    return is_made;
+}
+
+/* The host with the most data; -1: there is none. */
+static int find_largest(const struct cluster_view *view)
+{
+    int largest = -1;
+    uint64_t largest_bytes = 0;
+    for (unsigned i = 0; i < view->shards.map->host_count; i++) {
+        const struct host_asked *host = asked_at(view, i);
+        if (host && view->shards.map->hosts[i].weight > 0 && host->status.used_bytes.value >= largest_bytes) {
+            largest = (int)i;
+            largest_bytes = host->status.used_bytes.value;
+        }
+    }
+    return largest;
+}
+
+/* A trial for each host would take too long in a large cluster, so the largest host stands for all. */
+static void find_limit(const struct cluster_view *view, char limit[REBUILD_WHY_BYTES])
+{
+    const struct map *map = view->shards.map;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count && !limit[0]; pool++) {
+        if (!map_pool_is_chosen(pool, NULL))
+            continue;
+        if (code_tolerance(pool->pool.code) == 0)
+            snprintf(limit, REBUILD_WHY_BYTES,
+                     "it cannot rebuild a host of pool %.32s, whose code tolerates no failure", pool->pool.name);
+        else if (map_pool_host_count(map, pool) <= pool->pool.code.n)
+            snprintf(limit, REBUILD_WHY_BYTES, "it cannot remove a host of pool %.32s, which needs all its %u hosts",
+                     pool->pool.name, map_pool_host_count(map, pool));
+    }
+    const int largest = find_largest(view);
+    struct host_set lost = {0};
+    char why[REBUILD_WHY_BYTES];
+    if (limit[0] || largest < 0)
+        return;
+    host_set_add(&lost, (unsigned)largest);
+    if (!can_edit(view, &lost, why))
+        snprintf(limit, REBUILD_WHY_BYTES, "it could not remove %s: %.440s", map->hosts[largest].id.text, why);
+}
+
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view)
 {
-    struct rebuild_outlook outlook = find_down(view);
-    struct map_edit edit;
-    if (outlook.down_count == 0 || is_outage(view, &outlook))
+    struct rebuild_outlook outlook = sort_hosts(view);
+    const struct host_set removable = find_removable(&outlook);
+    if (outlook.after_s == 0)
         return outlook;
-    if (!map_edit_begin(&edit, view->shards.map) || !make_edit(view, &outlook.down, &edit))
-        snprintf(outlook.obstacle, sizeof outlook.obstacle, "%s", edit.why);
-    map_edit_fini(&edit);
+    if (outlook.down_count + outlook.failed_count == 0)
+        find_limit(view, outlook.limit);
+    else if (!is_outage(view, outlook.obstacle))
+        can_edit(view, &removable, outlook.obstacle);
     return outlook;
 }
 
@@ -201,21 +313,21 @@ bool rebuild_is_duty_of(const struct map *map, const struct host_id *id)
 }
 
 /* Returns the number of hosts whose time is over, and adds them to `lost`. */
-static unsigned note_down(struct rebuild_watch *watch, const struct map *map, const struct rebuild_outlook *outlook,
+static unsigned note_down(struct rebuild_watch *watch, const struct map *map, const struct host_set *down,
                           uint64_t now_ns, struct host_set *lost)
 {
     const struct rebuild_watch before = *watch;
     unsigned lost_count = 0;
     watch->count = 0;
     for (unsigned i = 0; i < map->host_count; i++) {
-        if (!host_set_has(&outlook->down, i))
+        if (!host_set_has(down, i))
             continue;
         struct down_host *host = &watch->hosts[watch->count++];
         *host = (struct down_host){map->hosts[i].id, now_ns};
         for (const struct down_host *known = before.hosts; known < before.hosts + before.count; known++)
             if (host_id_equal(&known->id, &host->id))
                 host->since_ns = known->since_ns;
-        if (now_ns - host->since_ns >= outlook->after_s * SECOND) {
+        if (now_ns - host->since_ns >= map_rebuild_after_s(map) * SECOND) {
             host_set_add(lost, i);
             lost_count++;
         }
@@ -224,13 +336,17 @@ static unsigned note_down(struct rebuild_watch *watch, const struct map *map, co
 }
 
 /* The reason has the words that `host add` needs, because the host leaves the map. */
-static void sign(struct map *edited, const struct host_set *lost, uint64_t wall_ns)
+static void sign(struct map *edited, const struct rebuild_outlook *outlook, const struct host_set *lost,
+                 uint64_t wall_ns)
 {
     char time[UNITS_TEXT_BYTES];
+    bool has_failed = false;
+    for (unsigned i = 0; i < edited->host_count; i++)
+        has_failed |= host_set_has(lost, i) && host_set_has(&outlook->failed, i);
     edited->time_ns = wall_ns;
     snprintf(edited->author, sizeof edited->author, REBUILD_AUTHOR);
-    snprintf(edited->reason, sizeof edited->reason,
-             "down for %s, and removed:", units_print_age(map_rebuild_after_s(edited), time));
+    snprintf(edited->reason, sizeof edited->reason, "%s for %s, and removed:", has_failed ? "failed" : "down",
+             units_print_age(map_rebuild_after_s(edited), time));
     for (unsigned i = 0; i < edited->host_count; i++)
         if (host_set_has(lost, i))
             text_append(edited->reason, sizeof edited->reason, " %s@%s", edited->hosts[i].id.text,
@@ -238,14 +354,14 @@ static void sign(struct map *edited, const struct host_set *lost, uint64_t wall_
 }
 
 /* Several hosts may try this at once. The write is conditional, so only one of them succeeds. */
-static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view, const struct host_set *lost,
-                        char news[REBUILD_WHY_BYTES])
+static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view, const struct rebuild_outlook *outlook,
+                        const struct host_set *lost, char news[REBUILD_WHY_BYTES])
 {
     struct map_edit edit;
     struct map_job *job = NULL;
     const bool has_begun = map_edit_begin(&edit, view->shards.map);
     if (has_begun)
-        sign(edit.map, lost, port_wall_ns(inquiry->port));
+        sign(edit.map, outlook, lost, port_wall_ns(inquiry->port));
     if (!has_begun || !make_edit(view, lost, &edit))
         snprintf(news, REBUILD_WHY_BYTES, "no automatic rebuild: %.480s", edit.why);
     else if (port_run_map_job(inquiry->port,
@@ -259,12 +375,13 @@ static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view
 void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const struct cluster_view *view,
                   char news[REBUILD_WHY_BYTES])
 {
-    struct rebuild_outlook outlook = find_down(view);
+    struct rebuild_outlook outlook = sort_hosts(view);
+    const struct host_set removable = find_removable(&outlook);
     struct host_set lost = {0};
     news[0] = 0;
     /* After an outage, each host gets its whole time again. This host may be the one that was cut off. */
-    if (outlook.down_count == 0 || is_outage(view, &outlook))
+    if (outlook.down_count + outlook.failed_count == 0 || is_outage(view, outlook.obstacle))
         watch->count = 0;
-    else if (note_down(watch, view->shards.map, &outlook, port_now_ns(inquiry->port), &lost) > 0)
-        remove_lost(inquiry, view, &lost, news);
+    else if (note_down(watch, view->shards.map, &removable, port_now_ns(inquiry->port), &lost) > 0)
+        remove_lost(inquiry, view, &outlook, &lost, news);
 }

@@ -1,6 +1,6 @@
 /*
  * The automatic rebuild (docs/internals/map.md, "Automatic rebuild"): the members of the map's shard remove a host that
- * has been down for the map's time, as `host remove` would. The rebalancer then moves its slots.
+ * has been down or had a failed disk for the map's time, as `host remove` would. The rebalancer then moves its slots.
  */
 #ifndef RECONFIG_HEALTH_REBUILD_H
 #define RECONFIG_HEALTH_REBUILD_H
@@ -15,22 +15,29 @@ enum {
     REBUILD_WHY_BYTES = 512,
 };
 
-/** What `status` shows. */
+/** What `status` shows. The sets have hosts with a weight, by their positions in the map. */
 struct rebuild_outlook {
     uint32_t after_s;     /* 0: it is off, and the rest is zero */
-    struct host_set down; /* the hosts with slots that nobody reaches, by their positions in the map */
+    struct host_set down; /* nobody reaches them */
     unsigned down_count;
-    char obstacle[REBUILD_WHY_BYTES]; /* why their slots stay; "": they will move */
+    struct host_set failed; /* they run, but hang in a commit, are fenced, or have lost their files */
+    unsigned failed_count;
+    char obstacle[REBUILD_WHY_BYTES]; /* why the slots of both stay; "": they will move */
+    struct host_set spared;           /* they do not serve for another cause, and are never removed */
+    char limit[REBUILD_WHY_BYTES];    /* while no host is to be removed: what would prevent a removal; or "" */
 };
 /** After hosts_take_facts(), of a view of all pools. */
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view);
+/** Why a host of `spared` is not removed: "it waits for other members". */
+const char *rebuild_why_spared(const struct cluster_view *view, unsigned position);
 /** When hosts have removed a host, since 1970, if that is the map's latest edit; otherwise, or for NULL, 0. */
 uint64_t rebuild_last_ns(const struct map *map);
 
 /** Whether the rebuild is on, and this host is one of those that see to it. */
 bool rebuild_is_duty_of(const struct map *map, const struct host_id *id);
 
-/** Since when hosts are down, as one host has seen it. Zeroed at first, and after any round without a view. */
+/** Since when hosts are down or failed, as one host has seen it. Zeroed at first, and after any round without a view.
+ */
 struct rebuild_watch {
     unsigned count;
     struct down_host {
@@ -39,7 +46,8 @@ struct rebuild_watch {
     } hosts[HOST_COUNT_MAX];
 };
 
-/** One round: note who is down, and remove those whose time is over. `news` is then a line for the log, or "". */
+/** One round: note who is down or failed, and remove those whose time is over. `news` is then a line for the log, or
+ * "". */
 void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const struct cluster_view *view,
                   char news[REBUILD_WHY_BYTES]);
 

@@ -88,7 +88,9 @@ static struct http_answer answer_metrics(struct exporter *exporter)
 
 static struct http_answer answer_health(struct exporter *exporter)
 {
-    return answer_probe(exporter, exporter->is_stalled ? STALLED : NULL);
+    if (exporter->is_stalled)
+        return answer_probe(exporter, STALLED);
+    return answer_probe(exporter, exporter->host ? readiness_stall(exporter->host) : NULL);
 }
 
 static struct http_answer answer_readiness(struct exporter *exporter)

@@ -22,6 +22,12 @@ bool readiness_has_lost_data(struct host *host)
     return is_refused;
 }
 
+const char *readiness_stall(const struct host *host)
+{
+    const bool is_stalled = host_batch_age_ns(host) > STALLED_S * UINT64_C(1000000000);
+    return is_stalled ? "stalled: a commit has taken over 10 s; check the disk" : NULL;
+}
+
 const char *readiness_problem(struct host *host)
 {
     const enum fence_state state = host_fence_state(host);
@@ -29,8 +35,9 @@ const char *readiness_problem(struct host *host)
         return "fenced: the store is damaged; see areg-reconfig status";
     if (state == FENCE_WENT_BACK)
         return "fenced: the data directory is older than the other members know it; see areg-reconfig status";
-    if (host_batch_age_ns(host) > STALLED_S * UINT64_C(1000000000))
-        return "stalled: a commit has taken over 10 s; check the disk";
+    const char *stall = readiness_stall(host);
+    if (stall)
+        return stall;
     if (atomic_load(&host->is_outvoted))
         return "other cluster: most other hosts were started from another cluster file";
     if (state == FENCE_WAITING)

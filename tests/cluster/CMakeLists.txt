@@ -76,6 +76,7 @@ cluster_test(restore suite NO_SANITIZER SECURE never)
 
 # changes/
 cluster_test(auto_rebuild smoke NO_SANITIZER)
+cluster_test(failed_disks suite NO_SANITIZER)
 cluster_test(floors suite NO_SANITIZER)
 cluster_test(growth smoke BUSY NO_SANITIZER)
 cluster_more(growth long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)

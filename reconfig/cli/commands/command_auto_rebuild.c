@@ -1,4 +1,4 @@
-/* areg-reconfig auto-rebuild: shows and sets the time after which hosts remove a host that is down. */
+/* areg-reconfig auto-rebuild: shows and sets the time after which hosts remove a host that has failed. */
 #include "core/base/time_units.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/json_writer.h"
@@ -54,11 +54,11 @@ static enum exit_code run_auto_rebuild(struct call *call)
 const struct command command_auto_rebuild = {
     .name = "auto-rebuild",
     .synopsis = "auto-rebuild [FLAG...] [TIME|off]",
-    .summary = "let hosts remove a host that has been down for a time",
+    .summary = "let hosts remove a host that has failed for a time",
     .text =
         "After a host has been down for TIME, the other hosts remove it, as \"host remove\" does, and rebuild its\n"
-        "data. Choose a TIME from 10s to 720h, well above that of a reboot. Without TIME, show the setting\n"
-        "(default: off).\n\n"
+        "data. The same holds for a host that hangs in a commit, is fenced, or has lost its files. Choose a TIME from\n"
+        "10s to 720h, well above that of a reboot. Without TIME, show the setting (default: off).\n\n"
         "Nothing moves if a host would become more than 90 % full, or a pool would have too few hosts. Nor if the\n"
         "loss looks like an outage: several hosts and more than a quarter of all, or a whole rack. \"status\" then\n"
         "names the reason. \"pause\" stops automatic rebuilds, too.",

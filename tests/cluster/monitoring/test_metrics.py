@@ -185,7 +185,7 @@ class Probes(unittest.TestCase):
             if IS_SLOW:
                 await_probe(address, "stalled: a commit")
                 self.assertIn(b"not serving: stalled", cluster.reconfig("status").stdout)
-                await_probe(address, "ok", "/healthz")
+                await_probe(address, "stalled: a commit", "/healthz")
 
     def test_a_stalled_network_thread_fails_the_probes_until_it_goes_on(self) -> None:
         with lone_host("stalled") as (_, address, pid):

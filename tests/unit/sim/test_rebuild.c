@@ -15,6 +15,7 @@ enum { HOST_COUNT = 8, KEY_COUNT = 4, AFTER_S = 60, ROUND_S = 5, VICTIM = HOST_C
 static struct calm calm;
 static struct rebuild_watch watch;
 static char news[REBUILD_WHY_BYTES];
+static bool has_lost_files; /* VICTIM; a simulated disk has no files, so the test adds this to its status */
 
 struct process {
     struct sim_port port;
@@ -55,6 +56,8 @@ static bool removes_within(unsigned seconds)
         inquiry_update_map(&process.inquiry);
         assert_int_equal(view_take(&process.inquiry, VIEW_MEMBERS, &view), AREG_OK);
         hosts_take_facts(view.hosts, view.host_count);
+        for (struct host_asked *host = view.hosts; host < view.hosts + view.host_count; host++)
+            host->status.has_lost_files = has_lost_files && host_of_id(calm.sim, &host->id) == VICTIM;
         rebuild_step(&watch, &process.inquiry, &view, news);
         view_drop(&view);
         close_process(&process);
@@ -78,6 +81,7 @@ static int start(void **state)
     calm_init(&calm, &(struct calm_options){.code = "repl:7",
                                             .host_count = HOST_COUNT,
                                             .reconfigurer_count = 1,
+                                            .has_fences = true,
                                             .editor_count = 1,
                                             .quota_bytes = UINT64_C(1) << 30});
     assert_int_equal(editors_run(calm.sim, &(struct sim_edit){.kind = EDIT_CREATE_POOL, .pool = pool}), AREG_OK);
@@ -87,6 +91,7 @@ static int start(void **state)
     use_keys(CLIENT_PUT);
     set_time(AFTER_S);
     watch = (struct rebuild_watch){0};
+    has_lost_files = false;
     return 0;
 }
 
@@ -119,6 +124,46 @@ static void a_host_is_removed_only_after_it_was_down_for_the_whole_time(void **s
     assert_removal_after_the_whole_time();
 }
 
+/* The victim runs until it has left the map. */
+static void assert_removal_of_a_running_host(void)
+{
+    assert_false(removes_within(AFTER_S - ROUND_S));
+    assert_true(removes_within(6 * ROUND_S));
+    assert_non_null(strstr(news, "automatic rebuild: failed for"));
+    for (unsigned i = 0; i < AFTER_S && calm.sim->maps.latest->host_count == HOST_COUNT; i++)
+        calm_idle(&calm, SECOND);
+    assert_int_equal(calm.sim->maps.latest->host_count, HOST_COUNT - 1);
+    editors_await_hosts(calm.sim);
+}
+
+static void a_host_that_hangs_in_a_commit_is_removed(void **state)
+{
+    (void)state;
+    calm.sim->hosts[VICTIM].disk_min_ns = calm.sim->hosts[VICTIM].disk_max_ns = 3600 * SECOND;
+    use_keys(CLIENT_PUT);
+    assert_removal_of_a_running_host();
+}
+
+static void a_fenced_host_is_removed(void **state)
+{
+    (void)state;
+    calm_crash_host(&calm, VICTIM);
+    heartbeats_copy_disk(calm.sim, VICTIM);
+    calm_start_host(&calm, VICTIM);
+    calm_idle(&calm, ROUND_S * SECOND);
+    use_keys(CLIENT_PUT);
+    calm_idle(&calm, ROUND_S * SECOND);
+    disaster_restore(calm.sim, UINT64_C(1) << VICTIM, 0);
+    assert_removal_of_a_running_host();
+}
+
+static void a_host_without_its_files_is_removed(void **state)
+{
+    (void)state;
+    has_lost_files = true;
+    assert_removal_of_a_running_host();
+}
+
 static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **state)
 {
     (void)state;
@@ -147,6 +192,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tests[] = {
         TEST(a_host_is_removed_only_after_it_was_down_for_the_whole_time),
+        TEST(a_host_that_hangs_in_a_commit_is_removed),
+        TEST(a_fenced_host_is_removed),
+        TEST(a_host_without_its_files_is_removed),
         TEST(nothing_moves_in_an_outage_and_then_the_time_begins_anew),
         TEST(nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts),
     };

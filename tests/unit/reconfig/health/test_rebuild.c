@@ -200,18 +200,37 @@ static const char *round_after(uint64_t pause_ns)
     return removed;
 }
 
+static void assert_hosts(const struct host_set *set, const char *digits)
+{
+    for (unsigned i = 0; i < HOST_MAX; i++)
+        assert_int_equal(host_set_has(set, i), strchr(digits, (char)('0' + i)) != NULL);
+}
+
+static void assert_reason(const char *reason, const char *part)
+{
+    if (part[0] ? !strstr(reason, part) : reason[0] != 0)
+        fail_msg("the reason is \"%s\", not \"%s\"", reason, part);
+}
+
 /* The outlook must show this, and a member must then act so. `obstacle` is a part of the text; "": there is none. */
-static void expect(const char *down, const char *obstacle)
+static void expect_with_failed(const char *down, const char *failed, const char *obstacle)
 {
     const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+    char both[HOST_MAX + 1];
     assert_int_equal(outlook.down_count, strlen(down));
-    for (unsigned i = 0; i < HOST_MAX; i++)
-        assert_int_equal(host_set_has(&outlook.down, i), strchr(down, (char)('0' + i)) != NULL);
-    if (obstacle[0] ? !strstr(outlook.obstacle, obstacle) : outlook.obstacle[0] != 0)
-        fail_msg("the obstacle is \"%s\", not \"%s\"", outlook.obstacle, obstacle);
+    assert_int_equal(outlook.failed_count, strlen(failed));
+    assert_hosts(&outlook.down, down);
+    assert_hosts(&outlook.failed, failed);
+    assert_reason(outlook.obstacle, obstacle);
     bench.watch = (struct rebuild_watch){0};
+    snprintf(both, sizeof both, "%s%s", failed, down);
     assert_string_equal(round_after(0), "");
-    assert_string_equal(round_after(AFTER_S * SECOND), obstacle[0] ? "" : down);
+    assert_string_equal(round_after(AFTER_S * SECOND), obstacle[0] ? "" : both);
+}
+
+static void expect(const char *down, const char *obstacle)
+{
+    expect_with_failed(down, "", obstacle);
 }
 
 /* ---------------------------------------------------------------- who is down */
@@ -243,13 +262,79 @@ static void a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s(
     expect("", "");
 }
 
-static void a_host_that_runs_too_old_a_release_is_not_rebuilt(void **state)
+static void a_host_that_hangs_is_fenced_or_has_lost_its_files_is_removed_like_a_dead_one(void **state)
+{
+    (void)state;
+    static const char *const statuses[] = {
+        "{\"writer\":{\"batch_age_us\":10000001}}",
+        "{\"writer\":{\"batch_age_us\":10000001},\"fence\":{\"state\":\"waiting\"}}",
+        "{\"fence\":{\"state\":\"damaged\"}}",
+        "{\"fence\":{\"state\":\"went_back\"}}",
+        "{\"has_lost_files\":true}",
+    };
+    for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {
+        start(4, 3);
+        set_status(0, "{\"store\":{\"free_bytes\":99000000000},\"heard_ms\":{\"s2@tcp://a:1\":0}}");
+        set_status(2, "%s", statuses[i]);
+        hosts_take_facts(bench.hosts, bench.view.host_count);
+        expect_with_failed("", "2", "");
+        assert_string_equal(bench.news, "automatic rebuild: failed for 10 min, and removed: s2@tcp://s2:1");
+    }
+}
+
+static void expect_spared(const char *reason)
+{
+    const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+    expect("", "");
+    assert_hosts(&outlook.spared, "7");
+    assert_reason(rebuild_why_spared(&bench.view, 7), reason);
+    commit();
+}
+
+static void a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed(void **state)
 {
     (void)state;
     start(8, 3);
+    set_space(7, GIB, GIB, 0);
+    expect("", "");
+    bench.hosts[7].status.is_waiting = true;
+    expect_spared("waits");
+    set_down("7");
+    bench.hosts[7].denial = DENIAL_HOST_UNTRUSTED;
+    expect_spared("denied");
     set_down("7");
     bench.hosts[7].is_too_old = true;
-    expect("", "");
+    expect_spared("upgrade");
+    bench.hosts[7].status.has_genesis = true;
+    bench.hosts[7].status.genesis.bytes[0] = (uint8_t)~bench.map->cluster.bytes[0];
+    bench.hosts[7].hello.incarnation = 2;
+    expect_spared("another cluster file");
+    set_down("7");
+    set_status(3, "{\"heard_ms\":{\"s7@tcp://a:1\":0}}");
+    expect_spared("still reach it");
+}
+
+static void expect_limit(const char *limit)
+{
+    const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+    assert_reason(outlook.limit, limit);
+}
+
+static void what_would_prevent_a_removal_is_named_before_a_host_fails(void **state)
+{
+    (void)state;
+    start(3, 3);
+    expect_limit("pool default, which needs all its 3 hosts");
+    start(4, 1);
+    expect_limit("tolerates no failure");
+    start(4, 3);
+    expect_limit("");
+    for (unsigned i = 0; i < 4; i++)
+        set_space(i, (i == 1 ? 81 : 80) * GIB, 100 * GIB, 0);
+    expect_limit("could not remove s1: the other hosts lack the room");
+    bench.edit.map->is_paused = true;
+    commit();
+    expect_limit("changes are paused");
 }
 
 static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **state)
@@ -301,10 +386,14 @@ static void several_hosts_that_are_more_than_a_quarter_are_an_outage(void **stat
     }
     set_down("07");
     bench.hosts[3].status.is_fenced = true;
-    expect("07", "3 of 8 hosts");
+    expect_with_failed("07", "3", "3 of 8 hosts");
     set_down("");
     bench.hosts[4].status.is_fenced = bench.hosts[5].status.is_fenced = true;
-    expect("", "");
+    expect_with_failed("", "345", "3 of 8 hosts");
+    commit();
+    for (unsigned i = 3; i <= 5; i++)
+        bench.hosts[i].status.has_lost_files = true;
+    expect_with_failed("", "345", "");
 }
 
 static void a_host_without_slots_counts_for_an_outage_only_while_it_leaves(void **state)
@@ -354,6 +443,9 @@ static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **state)
         set_down(cases[i].down);
         expect(cases[i].down, cases[i].obstacle);
     }
+    set_down("8");
+    bench.hosts[7].status.is_fenced = true;
+    expect_with_failed("8", "7", "the whole rack d is down");
 }
 
 static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused(void **state)
@@ -366,6 +458,9 @@ static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_
         expect("3", "a shard has no quorum");
         shard->error = AREG_OK;
     }
+    set_status(1, "{\"restored_shards\":[1]}");
+    expect("3", "a rescue is not complete");
+    set_space(1, GIB, 100 * GIB, 0);
     bench.shards[1].current.time_ns = bench.map->time_ns + 1;
     strcpy(bench.shards[1].current.reason, RESCUE_REASON_FORCED);
     expect("3", "a rescue is not complete");
@@ -416,7 +511,7 @@ static void slots_that_are_still_on_their_way_need_room_too(void **state)
     expect("3", "lack the room: s0");
 }
 
-static void a_full_or_fenced_host_is_an_obstacle_only_if_it_would_get_slots(void **state)
+static void a_full_or_denied_host_is_an_obstacle_only_if_it_would_get_slots(void **state)
 {
     (void)state;
     start(5, 3);
@@ -427,8 +522,8 @@ static void a_full_or_fenced_host_is_an_obstacle_only_if_it_would_get_slots(void
     expect("3", "");
     for (unsigned copy_count = 3; copy_count <= 7; copy_count += 4) {
         start(8, copy_count);
-        set_down("7");
-        bench.hosts[3].status.is_fenced = true;
+        set_down("37");
+        bench.hosts[3].denial = DENIAL_HOST_UNTRUSTED;
         expect("7", copy_count == 7 ? "s3 would get slots, but does not serve" : "");
     }
 }
@@ -536,7 +631,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_teardown(name, stop)
     const struct CMUnitTest tests[] = {
         TEST(a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s),
-        TEST(a_host_that_runs_too_old_a_release_is_not_rebuilt),
+        TEST(a_host_that_hangs_is_fenced_or_has_lost_its_files_is_removed_like_a_dead_one),
+        TEST(a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed),
+        TEST(what_would_prevent_a_removal_is_named_before_a_host_fails),
         TEST(nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map),
         TEST(only_the_members_of_the_shard_of_the_map_see_to_it),
         TEST(several_hosts_that_are_more_than_a_quarter_are_an_outage),
@@ -545,7 +642,7 @@ int main(void)
         TEST(nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused),
         TEST(no_host_gets_more_than_90_percent_full),
         TEST(slots_that_are_still_on_their_way_need_room_too),
-        TEST(a_full_or_fenced_host_is_an_obstacle_only_if_it_would_get_slots),
+        TEST(a_full_or_denied_host_is_an_obstacle_only_if_it_would_get_slots),
         TEST(a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun),
         TEST(each_host_is_removed_when_its_own_time_is_over),
         TEST(the_time_begins_anew_after_a_return_or_an_outage),

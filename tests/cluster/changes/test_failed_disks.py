@@ -1,0 +1,64 @@
+"""areg-reconfig auto-rebuild: the hosts rebuild one that runs, but whose disk has failed."""
+
+import concurrent.futures
+import contextlib
+import shutil
+import unittest
+from collections.abc import Iterator
+from typing import Any
+
+import harness
+from changes.test_auto_rebuild import AFTER_SECONDS, status
+from harness import must
+from tracing import hanging_commit
+
+FAILED = f"failed for {AFTER_SECONDS} s, and removed: s1@"
+
+
+class FailedDisks(unittest.TestCase):
+    @contextlib.contextmanager
+    def rebuilding_s1(self, name: str, host_count: int, reason: str, sync: str = "none") -> Iterator[Any]:
+        """The disk of s1 fails in the block. The cluster must heal by itself, and then spare another host."""
+        with harness.Cluster(host_count, "ec:2+1", name, shards=4, spare=False, sync=sync, metrics=True) as cluster:
+            must(cluster.areg("put", "key", "value"))
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
+            with contextlib.ExitStack() as stack:
+                yield cluster, stack
+                harness.wait_until(lambda: reason in "".join(map(cluster.log, cluster.ids)), 60, reason)
+                harness.wait_until(lambda: cluster.reconfig("status").returncode == 0, 60, "the cluster is healthy")
+            cluster.kill("s2")
+            self.assertEqual(must(cluster.areg("get", "key")).stdout, b"value")
+
+    def replace_a_hanging_host(self) -> None:
+        with self.rebuilding_s1("rebuild-hanging", 4, FAILED, sync="batch") as (cluster, stack):
+            host = cluster.hosts()["s1"]
+            stack.enter_context(hanging_commit(host["pid"], lambda: cluster.bench_begin("--keys", 20, "--ops", 40)))
+            harness.wait_until(lambda: harness.http_get(host["metrics"], "/healthz")[0] == 503, 30, "/healthz fails")
+
+    def replace_a_damaged_host(self) -> None:
+        with self.rebuilding_s1("rebuild-damaged", 4, FAILED) as (cluster, _):
+            cluster.stop("s1")
+            (cluster.dir / "s1" / "data.mdb").write_bytes(b"")
+            cluster.start_hosts("s1")
+            harness.wait_until(lambda: status(cluster)["auto_rebuild"]["failed"] == ["s1"], 30, "s1 has failed")
+            self.assertEqual(harness.http_get(cluster.metrics_addresses()["s1"], "/healthz")[0], 200)
+
+    def replace_a_host_without_its_files(self) -> None:
+        with self.rebuilding_s1("rebuild-deleted", 4, FAILED) as (cluster, _):
+            shutil.rmtree(cluster.dir / "s1")
+
+    def test_the_cluster_heals_without_a_command(self) -> None:
+        """The clusters mostly wait, so they run side by side."""
+        stories = (
+            self.replace_a_hanging_host,
+            self.replace_a_damaged_host,
+            self.replace_a_host_without_its_files,
+        )
+        with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
+            for story, future in [(story, pool.submit(story)) for story in stories]:
+                with self.subTest(story.__name__):
+                    future.result()
+
+
+if __name__ == "__main__":
+    harness.main()
