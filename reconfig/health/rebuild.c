@@ -24,6 +24,25 @@ static const struct host_asked *asked_at(const struct cluster_view *view, unsign
     return hosts_find(view->hosts, view->host_count, &view->shards.map->hosts[position].id);
 }
 
+static struct host_set either(struct host_set a, struct host_set b)
+{
+    for (size_t i = 0; i < sizeof a.words / sizeof a.words[0]; i++)
+        a.words[i] |= b.words[i];
+    return a;
+}
+
+static struct host_set common(struct host_set a, struct host_set b)
+{
+    for (size_t i = 0; i < sizeof a.words / sizeof a.words[0]; i++)
+        a.words[i] &= b.words[i];
+    return a;
+}
+
+static bool is_none(struct host_set hosts)
+{
+    return memcmp(&hosts, &(struct host_set){0}, sizeof hosts) == 0;
+}
+
 /* ---------------------------------------------------------------- who is down */
 
 static enum member_state state_at(const struct cluster_view *view, unsigned position)
@@ -53,6 +72,13 @@ static bool has_lost_files(const struct cluster_view *view, unsigned position)
     return host && host_has_lost_files(host);
 }
 
+/* While a host moves without its data, its predecessor may still answer with the same id. */
+static bool is_elsewhere(const struct cluster_view *view, unsigned position)
+{
+    const struct host_asked *host = asked_at(view, position);
+    return host && host_is_there(host) && strcmp(host->address, view->shards.map->hosts[position].address) != 0;
+}
+
 static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
@@ -62,16 +88,19 @@ static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
     const struct host_set heard = find_heard(view);
     for (unsigned i = 0; i < map->host_count; i++) {
         const enum member_state state = state_at(view, i);
-        if (map->hosts[i].weight == 0)
+        if (map->hosts[i].weight == 0 || (state == MEMBER_UP && !has_lost_files(view, i)))
             continue;
+        const bool has_failed = state == MEMBER_UP || state == MEMBER_STALLED || state == MEMBER_FENCED;
         if ((state == MEMBER_DOWN || state == MEMBER_STRANGER) && !host_set_has(&heard, i)) {
             host_set_add(&outlook.down, i);
             outlook.down_count++;
-        } else if (state == MEMBER_STALLED || state == MEMBER_FENCED ||
-                   (state == MEMBER_UP && has_lost_files(view, i))) {
+        } else if (has_failed && !is_elsewhere(view, i)) {
             host_set_add(&outlook.failed, i);
             outlook.failed_count++;
-        } else if (state != MEMBER_UP) {
+        } else if (state == MEMBER_SILENT && !is_elsewhere(view, i)) {
+            host_set_add(&outlook.empty, i);
+            outlook.empty_count++;
+        } else {
             host_set_add(&outlook.spared, i);
         }
     }
@@ -81,22 +110,15 @@ static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
 const char *rebuild_why_spared(const struct cluster_view *view, unsigned position)
 {
     static const char *const REASONS[MEMBER_TOO_OLD + 1] = {
-        [MEMBER_SILENT] = "it runs with an empty directory",
         [MEMBER_DENIED] = "it runs, but the connection is denied",
         [MEMBER_WAITING] = "it waits for other members",
         [MEMBER_FOREIGN] = "it was started from another cluster file",
         [MEMBER_TOO_OLD] = "it only needs an upgrade",
     };
     const char *reason = REASONS[state_at(view, position)];
-    return reason ? reason : "other hosts still reach it";
-}
-
-static struct host_set find_removable(const struct rebuild_outlook *outlook)
-{
-    struct host_set hosts = outlook->down;
-    for (size_t i = 0; i < sizeof hosts.words / sizeof hosts.words[0]; i++)
-        hosts.words[i] |= outlook->failed.words[i];
-    return hosts;
+    if (reason)
+        return reason;
+    return is_elsewhere(view, position) ? "it runs at another address than the map has" : "other hosts still reach it";
 }
 
 /* ---------------------------------------------------------------- outages */
@@ -162,6 +184,46 @@ static bool is_outage(const struct cluster_view *view, char why[REBUILD_WHY_BYTE
     return true;
 }
 
+/* A member other than `id` that does not serve the configuration; NULL: there is none. */
+static const struct member *find_absent(const struct cluster_view *view, const struct config *config,
+                                        const struct host_id *id)
+{
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct member *member = &config->members[i];
+        if (!host_id_equal(&member->id, id) &&
+            member_state(config, i, hosts_find(view->hosts, view->host_count, &member->id)) != MEMBER_UP)
+            return member;
+    }
+    return NULL;
+}
+
+/* An empty directory may be a volume that is not mounted, and then still has data that the other members lack. */
+static bool must_stay_empty(const struct cluster_view *view, struct rebuild_outlook *outlook)
+{
+    unsigned position = 0;
+    if (outlook->empty_count > 1) {
+        snprintf(outlook->empty_obstacle, REBUILD_WHY_BYTES,
+                 "%u hosts are empty, which looks like disks that are not mounted", outlook->empty_count);
+        return true;
+    }
+    while (!host_set_has(&outlook->empty, position))
+        position++;
+    const struct host_id *id = &view->shards.map->hosts[position].id;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (shard_count_memberships(shard, id) == 0)
+            continue;
+        const struct member *absent = find_absent(view, &shard->current, id);
+        if (!absent && shard->has_pending)
+            absent = find_absent(view, &shard->pending, id);
+        if (absent) {
+            snprintf(outlook->empty_obstacle, REBUILD_WHY_BYTES, "%s shares a shard with it, and does not serve",
+                     absent->id.text);
+            return true;
+        }
+    }
+    return is_outage(view, outlook->empty_obstacle);
+}
+
 /* ---------------------------------------------------------------- the edit */
 
 /* Records and logs take space, too. So a slot counts at least as much as the mean of all. */
@@ -178,8 +240,16 @@ static double mean_slot_bytes(const struct cluster_view *view)
     return slot_count > 0 ? used_bytes / slot_count : 0;
 }
 
+/* Whether the edit lets a host receive its part of a shard: as a new member, or into an empty directory. */
+static bool receives(const struct cluster_view *view, const struct map_edit *edit, const struct shard *shard,
+                     unsigned position)
+{
+    const int index = shard ? config_member_index(&shard->current, &edit->map->hosts[position].id) : -1;
+    return index < 0 || (!host_set_has(&edit->down, position) && state_at(view, position) == MEMBER_SILENT);
+}
+
 /* Slots that are still on their way from an earlier edit count, too. */
-static void add_arrivals(const struct cluster_view *view, const struct map *edited, const struct map_pool *pool,
+static void add_arrivals(const struct cluster_view *view, const struct map_edit *edit, const struct map_pool *pool,
                          double bytes[HOST_COUNT_MAX])
 {
     const struct pool *known = &map_pool_of_shard(view->shards.map, pool->pool.shard_first)->pool;
@@ -189,7 +259,7 @@ static void add_arrivals(const struct cluster_view *view, const struct map *edit
         const struct shard *shard = shards_find(&view->shards, pool->pool.shard_first + i);
         for (const uint8_t *member = pool->shards[i].members; member < pool->shards[i].members + pool->pool.code.n;
              member++)
-            if (!shard || config_member_index(&shard->current, &edited->hosts[*member].id) < 0)
+            if (receives(view, edit, shard, *member))
                 bytes[*member] += own_bytes > mean_bytes ? own_bytes : mean_bytes;
     }
 }
@@ -200,7 +270,7 @@ static bool has_room(const struct cluster_view *view, struct map_edit *edit)
     double bytes[HOST_COUNT_MAX] = {0};
     for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++)
         if (map_pool_is_chosen(pool, NULL))
-            add_arrivals(view, edited, pool, bytes);
+            add_arrivals(view, edit, pool, bytes);
     for (unsigned i = 0; i < edited->host_count; i++) {
         const struct host_asked *host = asked_at(view, i);
         if (bytes[i] > 0 && host_set_has(&edit->down, i))
@@ -208,13 +278,23 @@ static bool has_room(const struct cluster_view *view, struct map_edit *edit)
                                    has_lost_files(view, i) ? "has lost its files" : "does not serve");
         if (bytes[i] > 0 && 100 * (bytes[i] + (double)host->status.used_bytes.value) >
                                 FULL_PERCENT_MAX * (double)host_capacity_bytes(host))
-            return map_edit_refuse(edit, "the other hosts lack the room: %s would be more than %d %% full",
+            return map_edit_refuse(edit, "%s the room: %s would be more than %d %% full",
+                                   state_at(view, i) == MEMBER_SILENT ? "the new disk lacks" : "the other hosts lack",
                                    edited->hosts[i].id.text, FULL_PERCENT_MAX);
     }
     return true;
 }
 
-/* False: `edit->why` has the obstacle. */
+/* The host keeps its slots, and the map takes the incarnation of its new directory. */
+static bool renew_host(const struct cluster_view *view, unsigned position, struct map_edit *edit)
+{
+    struct map_host host = view->shards.map->hosts[position];
+    host.incarnation = asked_at(view, position)->hello.incarnation;
+    return map_edit_add_host(edit, &host);
+}
+
+/* Of the `lost` hosts, an empty one is rebuilt in place, and others are removed. False: `edit->why` has the obstacle.
+ */
 static bool make_edit(const struct cluster_view *view, const struct host_set *lost, struct map_edit *edit)
 {
     const struct map *map = view->shards.map;
@@ -222,6 +302,11 @@ static bool make_edit(const struct cluster_view *view, const struct host_set *lo
         return map_edit_refuse(edit, "changes are paused; run: areg-reconfig resume");
     for (unsigned i = 0; i < map->host_count; i++) {
         char why[OBSTACLE_TEXT_BYTES];
+        if (host_set_has(lost, i) && state_at(view, i) == MEMBER_SILENT) {
+            if (!renew_host(view, i, edit))
+                return false;
+            continue;
+        }
         if (host_is_obstacle(map, i, view, why) || has_lost_files(view, i))
             host_set_add(&edit->down, i);
         if (host_set_has(lost, i) && !map_edit_remove_host(edit, &map->hosts[i].id))
@@ -288,13 +373,15 @@ static void find_limit(const struct cluster_view *view, char limit[REBUILD_WHY_B
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view)
 {
     struct rebuild_outlook outlook = sort_hosts(view);
-    const struct host_set removable = find_removable(&outlook);
+    const struct host_set removable = either(outlook.down, outlook.failed);
     if (outlook.after_s == 0)
         return outlook;
-    if (outlook.down_count + outlook.failed_count == 0)
+    if (outlook.down_count + outlook.failed_count + outlook.empty_count == 0)
         find_limit(view, outlook.limit);
-    else if (!is_outage(view, outlook.obstacle))
+    if (outlook.down_count + outlook.failed_count > 0 && !is_outage(view, outlook.obstacle))
         can_edit(view, &removable, outlook.obstacle);
+    if (outlook.empty_count > 0 && !must_stay_empty(view, &outlook))
+        can_edit(view, &outlook.empty, outlook.empty_obstacle);
     return outlook;
 }
 
@@ -312,12 +399,12 @@ bool rebuild_is_duty_of(const struct map *map, const struct host_id *id)
            map_pool_slot_count(map_pool_of_shard(map, MAP_SHARD), (unsigned)position) > 0;
 }
 
-/* Returns the number of hosts whose time is over, and adds them to `lost`. */
-static unsigned note_down(struct rebuild_watch *watch, const struct map *map, const struct host_set *down,
-                          uint64_t now_ns, struct host_set *lost)
+/* Watch these hosts, and forget all others. Returns those whose time is over. */
+static struct host_set note_down(struct rebuild_watch *watch, const struct map *map, const struct host_set *down,
+                                 uint64_t now_ns)
 {
     const struct rebuild_watch before = *watch;
-    unsigned lost_count = 0;
+    struct host_set due = {0};
     watch->count = 0;
     for (unsigned i = 0; i < map->host_count; i++) {
         if (!host_set_has(down, i))
@@ -327,42 +414,45 @@ static unsigned note_down(struct rebuild_watch *watch, const struct map *map, co
         for (const struct down_host *known = before.hosts; known < before.hosts + before.count; known++)
             if (host_id_equal(&known->id, &host->id))
                 host->since_ns = known->since_ns;
-        if (now_ns - host->since_ns >= map_rebuild_after_s(map) * SECOND) {
-            host_set_add(lost, i);
-            lost_count++;
-        }
+        if (now_ns - host->since_ns >= map_rebuild_after_s(map) * SECOND)
+            host_set_add(&due, i);
     }
-    return lost_count;
+    return due;
 }
 
-/* The reason has the words that `host add` needs, because the host leaves the map. */
+/* The reason has the words that `host add` needs, because a removed host leaves the map. */
 static void sign(struct map *edited, const struct rebuild_outlook *outlook, const struct host_set *lost,
                  uint64_t wall_ns)
 {
     char time[UNITS_TEXT_BYTES];
-    bool has_failed = false;
-    for (unsigned i = 0; i < edited->host_count; i++)
-        has_failed |= host_set_has(lost, i) && host_set_has(&outlook->failed, i);
+    const bool is_in_place = !is_none(common(*lost, outlook->empty));
+    const char *cause = is_none(common(*lost, outlook->failed)) ? "down" : "failed";
     edited->time_ns = wall_ns;
-    snprintf(edited->author, sizeof edited->author, REBUILD_AUTHOR);
-    snprintf(edited->reason, sizeof edited->reason, "%s for %s, and removed:", has_failed ? "failed" : "down",
-             units_print_age(map_rebuild_after_s(edited), time));
+    snprintf(edited->author, sizeof edited->author, "%s", is_in_place ? REBUILD_IN_PLACE_AUTHOR : REBUILD_AUTHOR);
+    snprintf(edited->reason, sizeof edited->reason, "%s for %s, and %s:", is_in_place ? "without its data" : cause,
+             units_print_age(map_rebuild_after_s(edited), time), is_in_place ? "rebuilt in place" : "removed");
     for (unsigned i = 0; i < edited->host_count; i++)
         if (host_set_has(lost, i))
             text_append(edited->reason, sizeof edited->reason, " %s@%s", edited->hosts[i].id.text,
                         edited->hosts[i].address);
 }
 
-/* Several hosts may try this at once. The write is conditional, so only one of them succeeds. */
-static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view, const struct rebuild_outlook *outlook,
-                        const struct host_set *lost, char news[REBUILD_WHY_BYTES])
+/*
+ * Several hosts may try this at once. The write is conditional, so only one of them succeeds. Returns whether there was
+ * an edit to write.
+ */
+static bool rebuild_lost(struct inquiry *inquiry, const struct cluster_view *view,
+                         const struct rebuild_outlook *outlook, struct host_set lost, char news[REBUILD_WHY_BYTES])
 {
     struct map_edit edit;
     struct map_job *job = NULL;
+    if (is_none(lost))
+        return false;
     const bool has_begun = map_edit_begin(&edit, view->shards.map);
     if (has_begun)
-        sign(edit.map, outlook, lost, port_wall_ns(inquiry->port));
-    if (!has_begun || !make_edit(view, lost, &edit))
+        sign(edit.map, outlook, &lost, port_wall_ns(inquiry->port));
+    const bool is_made = has_begun && make_edit(view, &lost, &edit);
+    if (!is_made)
         snprintf(news, REBUILD_WHY_BYTES, "no automatic rebuild: %.480s", edit.why);
     else if (port_run_map_job(inquiry->port,
                               &(struct map_job_options){MAP_WRITE, .base = view->shards.map, .edited = edit.map},
@@ -370,18 +460,24 @@ static void remove_lost(struct inquiry *inquiry, const struct cluster_view *view
         snprintf(news, REBUILD_WHY_BYTES, "automatic rebuild: %s", edit.map->reason);
     map_job_destroy(job, NULL, 0);
     map_edit_fini(&edit);
+    return is_made;
 }
 
 void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const struct cluster_view *view,
                   char news[REBUILD_WHY_BYTES])
 {
     struct rebuild_outlook outlook = sort_hosts(view);
-    const struct host_set removable = find_removable(&outlook);
-    struct host_set lost = {0};
+    const struct host_set removable = either(outlook.down, outlook.failed);
     news[0] = 0;
     /* After an outage, each host gets its whole time again. This host may be the one that was cut off. */
-    if (outlook.down_count + outlook.failed_count == 0 || is_outage(view, outlook.obstacle))
+    if (is_none(either(removable, outlook.empty)) || is_outage(view, outlook.obstacle)) {
         watch->count = 0;
-    else if (note_down(watch, view->shards.map, &removable, port_now_ns(inquiry->port), &lost) > 0)
-        remove_lost(inquiry, view, &outlook, &lost, news);
+        return;
+    }
+    /* So does an empty host after its wait: an admin may be mounting one disk after the other. */
+    const bool may_renew = outlook.empty_count > 0 && !must_stay_empty(view, &outlook);
+    const struct host_set watched = may_renew ? either(removable, outlook.empty) : removable;
+    const struct host_set due = note_down(watch, view->shards.map, &watched, port_now_ns(inquiry->port));
+    if (!rebuild_lost(inquiry, view, &outlook, common(due, outlook.empty), news))
+        rebuild_lost(inquiry, view, &outlook, common(due, removable), news);
 }

@@ -1,14 +1,16 @@
 /*
  * The automatic rebuild (docs/internals/map.md, "Automatic rebuild"): the members of the map's shard remove a host that
  * has been down or had a failed disk for the map's time, as `host remove` would. The rebalancer then moves its slots.
+ * A single host with an empty directory is rebuilt in place instead, as by `host add`.
  */
 #ifndef RECONFIG_HEALTH_REBUILD_H
 #define RECONFIG_HEALTH_REBUILD_H
 
 #include "reconfig/health/view.h"
 
-/** The author of such an edit of the map. */
+/** The authors of such edits of the map. Only a removal needs an admin afterwards. */
 #define REBUILD_AUTHOR "auto-rebuild"
+#define REBUILD_IN_PLACE_AUTHOR "auto-rebuild-in-place"
 
 enum {
     REBUILD_AFTER_S_MIN = 10, /* two judgements */
@@ -23,8 +25,11 @@ struct rebuild_outlook {
     struct host_set failed; /* they run, but hang in a commit, are fenced, or have lost their files */
     unsigned failed_count;
     char obstacle[REBUILD_WHY_BYTES]; /* why the slots of both stay; "": they will move */
-    struct host_set spared;           /* they do not serve for another cause, and are never removed */
-    char limit[REBUILD_WHY_BYTES];    /* while no host is to be removed: what would prevent a removal; or "" */
+    struct host_set empty;            /* they run with another directory than the map has */
+    unsigned empty_count;
+    char empty_obstacle[REBUILD_WHY_BYTES]; /* why they stay empty; "": the one host will be rebuilt in place */
+    struct host_set spared;                 /* they do not serve for another cause, and are never removed */
+    char limit[REBUILD_WHY_BYTES];          /* while no host is to be rebuilt: what would prevent a removal; or "" */
 };
 /** After hosts_take_facts(), of a view of all pools. */
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view);
@@ -36,8 +41,7 @@ uint64_t rebuild_last_ns(const struct map *map);
 /** Whether the rebuild is on, and this host is one of those that see to it. */
 bool rebuild_is_duty_of(const struct map *map, const struct host_id *id);
 
-/** Since when hosts are down or failed, as one host has seen it. Zeroed at first, and after any round without a view.
- */
+/** Since when hosts need a rebuild, as one host has seen it. Zeroed at first, and after any round without a view. */
 struct rebuild_watch {
     unsigned count;
     struct down_host {
@@ -46,8 +50,7 @@ struct rebuild_watch {
     } hosts[HOST_COUNT_MAX];
 };
 
-/** One round: note who is down or failed, and remove those whose time is over. `news` is then a line for the log, or
- * "". */
+/** One round: note such hosts, and rebuild those whose time is over. `news` is then a line for the log, or "". */
 void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const struct cluster_view *view,
                   char news[REBUILD_WHY_BYTES]);
 

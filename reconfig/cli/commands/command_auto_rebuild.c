@@ -59,6 +59,8 @@ const struct command command_auto_rebuild = {
         "After a host has been down for TIME, the other hosts remove it, as \"host remove\" does, and rebuild its\n"
         "data. The same holds for a host that hangs in a commit, is fenced, or has lost its files. Choose a TIME from\n"
         "10s to 720h, well above that of a reboot. Without TIME, show the setting (default: off).\n\n"
+        "A single host that starts with an empty directory is rebuilt in place after TIME, as by \"host add\", if all\n"
+        "other members of its shards serve. Several empty hosts wait for the admin.\n\n"
         "Nothing moves if a host would become more than 90 % full, or a pool would have too few hosts. Nor if the\n"
         "loss looks like an outage: several hosts and more than a quarter of all, or a whole rack. \"status\" then\n"
         "names the reason. \"pause\" stops automatic rebuilds, too.",

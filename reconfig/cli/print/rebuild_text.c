@@ -17,6 +17,16 @@ static void print_last(FILE *to, const struct map *map)
     fputs("\n  when such a host is repaired, add it with these words: areg-reconfig host add HOST@ADDRESS\n", to);
 }
 
+static void print_empty(FILE *to, const struct map *map, const struct rebuild_outlook *outlook)
+{
+    const char *obstacle = outlook->empty_obstacle;
+    fputs(obstacle[0] ? "  it will not rebuild" : "  it will rebuild", to);
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (host_set_has(&outlook->empty, i))
+            fprintf(to, " %s", map->hosts[i].id.text);
+    fprintf(to, " in place%s%s\n", obstacle[0] ? ": " : "", obstacle);
+}
+
 static void print_outlook(FILE *to, const struct cluster_view *view, const struct rebuild_outlook *outlook)
 {
     const struct map *map = view->shards.map;
@@ -29,6 +39,8 @@ static void print_outlook(FILE *to, const struct cluster_view *view, const struc
             fprintf(to, " %s", map->hosts[i].id.text);
     fprintf(to, "%s%s", outlook->obstacle[0] ? ": " : "", outlook->obstacle);
     fprintf(to, "%s%s\n", outlook->limit[0] ? "; but " : "", outlook->limit);
+    if (outlook->empty_count > 0)
+        print_empty(to, map, outlook);
     for (unsigned i = 0; i < map->host_count; i++)
         if (host_set_has(&outlook->spared, i))
             fprintf(to, "  it will not remove %s: %s\n", map->hosts[i].id.text, rebuild_why_spared(view, i));
@@ -62,6 +74,8 @@ void rebuild_print_json(struct json_writer *json, const char *name, const struct
     print_hosts_json(json, "down", map, &outlook.down);
     print_hosts_json(json, "failed", map, &outlook.failed);
     json_text(json, "obstacle", outlook.obstacle);
+    print_hosts_json(json, "empty", map, &outlook.empty);
+    json_text(json, "empty_obstacle", outlook.empty_obstacle);
     print_hosts_json(json, "spared", map, &outlook.spared);
     json_text(json, "limit", outlook.limit);
     json_text(json, "last", rebuild_last_ns(map) > 0 ? map->reason : "");

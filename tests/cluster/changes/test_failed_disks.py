@@ -47,12 +47,20 @@ class FailedDisks(unittest.TestCase):
         with self.rebuilding_s1("rebuild-deleted", 4, FAILED) as (cluster, _):
             shutil.rmtree(cluster.dir / "s1")
 
+    def rebuild_an_empty_host_in_place(self) -> None:
+        with self.rebuilding_s1("rebuild-empty", 3, "rebuilt in place: s1@") as (cluster, _):
+            self.assertIn(b"needs all its 3 hosts", must(cluster.reconfig("status")).stdout)
+            cluster.stop("s1")
+            shutil.rmtree(cluster.dir / "s1")
+            cluster.start_hosts("s1")
+
     def test_the_cluster_heals_without_a_command(self) -> None:
         """The clusters mostly wait, so they run side by side."""
         stories = (
             self.replace_a_hanging_host,
             self.replace_a_damaged_host,
             self.replace_a_host_without_its_files,
+            self.rebuild_an_empty_host_in_place,
         )
         with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
             for story, future in [(story, pool.submit(story)) for story in stories]:

@@ -164,6 +164,37 @@ static void a_host_without_its_files_is_removed(void **state)
     assert_removal_of_a_running_host();
 }
 
+static void swap_disk(uint32_t host_index)
+{
+    calm_crash_host(&calm, host_index);
+    calm.sim->hosts[host_index].is_lost = true;
+    host_renew(calm.sim, host_index);
+}
+
+static void an_empty_host_is_rebuilt_in_place_once_all_other_members_serve(void **state)
+{
+    (void)state;
+    swap_disk(VICTIM);
+    calm_crash_host(&calm, 0);
+    assert_false(removes_within(AFTER_S - ROUND_S));
+    calm_start_host(&calm, 0);
+    assert_false(removes_within(AFTER_S - ROUND_S));
+    assert_true(removes_within(4 * ROUND_S));
+    assert_non_null(strstr(news, "rebuilt in place"));
+    editors_await_hosts(calm.sim);
+    assert_int_equal(calm.sim->maps.latest->host_count, HOST_COUNT);
+    assert_int_equal(calm.sim->maps.latest->hosts[VICTIM].incarnation, calm.sim->hosts[VICTIM].incarnation);
+    assert_false(removes_within(2 * AFTER_S));
+}
+
+static void several_empty_hosts_wait_for_the_admin(void **state)
+{
+    (void)state;
+    swap_disk(VICTIM - 1);
+    swap_disk(VICTIM);
+    assert_false(removes_within(2 * AFTER_S));
+}
+
 static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **state)
 {
     (void)state;
@@ -195,6 +226,8 @@ int main(void)
         TEST(a_host_that_hangs_in_a_commit_is_removed),
         TEST(a_fenced_host_is_removed),
         TEST(a_host_without_its_files_is_removed),
+        TEST(an_empty_host_is_rebuilt_in_place_once_all_other_members_serve),
+        TEST(several_empty_hosts_wait_for_the_admin),
         TEST(nothing_moves_in_an_outage_and_then_the_time_begins_anew),
         TEST(nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts),
     };

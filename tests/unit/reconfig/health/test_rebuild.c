@@ -89,6 +89,7 @@ static void commit(void)
     for (unsigned i = 0; i < bench.map->host_count; i++) {
         bench.hosts[i] = (struct host_asked){id_of(i), .is_up = true, .has_answered = true,
                                              .hello = {.host = id_of(i), .incarnation = 1}};
+        memcpy(bench.hosts[i].address, bench.map->hosts[i].address, sizeof bench.hosts[i].address);
         set_space(i, GIB, 100 * GIB, 0);
     }
 }
@@ -180,7 +181,7 @@ static enum areg_error write_map(struct port *port, const struct map_job_options
     return bench.write_error;
 }
 
-/* Returns the hosts that this round tries to remove, as digits. */
+/* Returns the hosts that this round tries to remove, as digits; and one that it rebuilds in place, from "a" on. */
 static const char *round_after(uint64_t pause_ns)
 {
     static const struct port_driver driver = {.now_ns = now_ns, .wall_ns = wall_ns, .run_map_job = write_map};
@@ -196,6 +197,8 @@ static const char *round_after(uint64_t pause_ns)
     for (unsigned i = 0; bench.written && i < bench.written->host_count; i++)
         if (bench.written->hosts[i].is_leaving && !bench.map->hosts[i].is_leaving)
             removed[strlen(removed)] = (char)('0' + i);
+        else if (bench.written->hosts[i].incarnation != bench.map->hosts[i].incarnation)
+            removed[strlen(removed)] = (char)('a' + i);
     assert_int_equal(bench.written != NULL, removed[0] != 0);
     return removed;
 }
@@ -309,6 +312,12 @@ static void a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed(v
     bench.hosts[7].status.genesis.bytes[0] = (uint8_t)~bench.map->cluster.bytes[0];
     bench.hosts[7].hello.incarnation = 2;
     expect_spared("another cluster file");
+    for (unsigned is_fenced = 0; is_fenced < 2; is_fenced++) {
+        strcpy(bench.hosts[7].address, "tcp://former:1");
+        bench.hosts[7].hello.incarnation = 2;
+        bench.hosts[7].status.is_fenced = is_fenced;
+        expect_spared("another address");
+    }
     set_down("7");
     set_status(3, "{\"heard_ms\":{\"s7@tcp://a:1\":0}}");
     expect_spared("still reach it");
@@ -552,6 +561,94 @@ static void a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun(
     assert_in_range(count_keepers(false, false), 0, 1);
 }
 
+/* ---------------------------------------------------------------- empty hosts */
+
+static void set_empty(unsigned host, uint64_t capacity_bytes)
+{
+    bench.hosts[host].hello.incarnation = 2;
+    set_space(host, 0, capacity_bytes, 0);
+}
+
+/* `rebuilt` is as the result of round_after(). */
+static void expect_empty(const char *empty, const char *obstacle, const char *rebuilt)
+{
+    const struct rebuild_outlook outlook = rebuild_outlook_of(&bench.view);
+    assert_hosts(&outlook.empty, empty);
+    assert_reason(outlook.empty_obstacle, obstacle);
+    bench.watch = (struct rebuild_watch){0};
+    assert_string_equal(round_after(0), "");
+    assert_string_equal(round_after(AFTER_S * SECOND - 1), "");
+    assert_string_equal(round_after(1), rebuilt);
+}
+
+static void an_empty_host_keeps_its_slots_also_if_the_pools_need_all_hosts(void **state)
+{
+    (void)state;
+    for (unsigned host_count = 3; host_count <= 8; host_count += 5) {
+        start(host_count, 3);
+        set_empty(1, 100 * GIB);
+        expect_empty("1", "", "b");
+        assert_string_equal(bench.written->reason, "without its data for 10 min, and rebuilt in place: s1@tcp://s1:1");
+        assert_int_equal(bench.written->hosts[1].incarnation, 2);
+        assert_int_equal(bench.written->hosts[1].weight, 100);
+        assert_int_equal(rebuild_last_ns(bench.written), 0);
+        for (const struct shard *shard = bench.shards; shard < bench.shards + bench.view.shards.count; shard++)
+            assert_memory_equal(map_shard(bench.written, shard->shard)->members,
+                                map_shard(bench.map, shard->shard)->members, shard->current.member_count);
+    }
+}
+
+static void several_empty_hosts_wait_and_then_the_time_begins_anew(void **state)
+{
+    (void)state;
+    start(8, 3);
+    set_empty(1, 100 * GIB);
+    set_empty(5, 100 * GIB);
+    expect_empty("15", "2 hosts are empty", "");
+    bench.hosts[5].hello.incarnation = 1;
+    assert_string_equal(round_after(SECOND), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), "b");
+}
+
+static void an_empty_host_waits_for_the_other_members_of_its_shards_only(void **state)
+{
+    (void)state;
+    start(8, 3);
+    const struct config *own = &shards_find(&bench.view.shards, MAP_SHARD)->current;
+    unsigned empty = 0;
+    while (config_member_index(own, &bench.hosts[empty].id) >= 0)
+        empty++;
+    const char digit[] = {(char)('0' + empty), 0};
+    const char letter[] = {(char)('a' + empty), 0};
+    struct host_asked *near = &bench.hosts[(empty + 2) % 8];
+    struct host_asked *far = &bench.hosts[(empty + 4) % 8];
+    set_empty(empty, 100 * GIB);
+    near->status.is_waiting = true;
+    expect_empty(digit, "shares a shard with it", "");
+    near->status.is_waiting = false;
+    far->is_up = false;
+    expect_empty(digit, "", letter);
+    bench.shards[empty].has_pending = true;
+    bench.shards[empty].pending = bench.shards[(empty + 4) % 8].current;
+    far->denial = DENIAL_HOST_UNTRUSTED;
+    expect_empty(digit, "shares a shard with it", "");
+}
+
+static void an_empty_host_waits_for_room_for_a_rescue_and_for_the_end_of_a_pause(void **state)
+{
+    (void)state;
+    start(3, 3);
+    set_empty(1, GIB / 2);
+    expect_empty("1", "the new disk lacks the room: s1", "");
+    set_empty(1, 100 * GIB);
+    set_status(0, "{\"restored_shards\":[1]}");
+    expect_empty("1", "a rescue is not complete", "");
+    bench.edit.map->is_paused = true;
+    commit();
+    set_empty(1, 100 * GIB);
+    expect_empty("1", "changes are paused", "");
+}
+
 /* ---------------------------------------------------------------- rounds */
 
 static void each_host_is_removed_when_its_own_time_is_over(void **state)
@@ -644,6 +741,10 @@ int main(void)
         TEST(slots_that_are_still_on_their_way_need_room_too),
         TEST(a_full_or_denied_host_is_an_obstacle_only_if_it_would_get_slots),
         TEST(a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun),
+        TEST(an_empty_host_keeps_its_slots_also_if_the_pools_need_all_hosts),
+        TEST(several_empty_hosts_wait_and_then_the_time_begins_anew),
+        TEST(an_empty_host_waits_for_the_other_members_of_its_shards_only),
+        TEST(an_empty_host_waits_for_room_for_a_rescue_and_for_the_end_of_a_pause),
         TEST(each_host_is_removed_when_its_own_time_is_over),
         TEST(the_time_begins_anew_after_a_return_or_an_outage),
         TEST(without_memory_for_the_edit_nothing_moves_and_the_reason_is_given),
