@@ -165,7 +165,8 @@ struct transit {
     uint32_t client_index;
     uint32_t client_life;
     uint32_t host_index;
-    uint32_t connection; /* sequence number of the connection between this process and this host */
+    uint32_t connection;  /* sequence number of the connection between this process and this host */
+    uint64_t incarnation; /* of the host, when the packet was sent */
     bool to_host;
     bool is_of_fence;       /* `client_life` and `connection` are the lives of two heartbeats */
     uint32_t contact_index; /* of the fence: among the asking heartbeat's contacts */
@@ -464,7 +465,8 @@ void process_start(struct sim *sim, uint32_t client_index);
 void process_crash(struct sim *sim, uint32_t client_index);
 /** The same for all clients and reconfigurers from this index on. */
 void process_crash_all(struct sim *sim, uint32_t first_index);
-void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
+void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, uint64_t incarnation,
+                     struct packet *packet);
 void process_wake(struct sim *sim, uint32_t client_index);
 void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_index, bool is_up);
 /** Close the connection without telling the engine, and no longer take any of its peers for this host. */

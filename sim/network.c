@@ -280,6 +280,7 @@ static void count_bytes(struct sim *sim, const struct transit *transit)
 void network_send(struct sim *sim, struct packet *packet, const struct transit *like)
 {
     struct transit *transit = transit_create(packet, like, sim->now_ns);
+    transit->incarnation = sim->hosts[like->host_index].incarnation;
     look_into(sim, packet, transit);
     sim->report->packet_count++;
     count_bytes(sim, transit);
@@ -345,13 +346,14 @@ void network_deliver(struct sim *sim, struct transit *transit)
     struct packet packet = {.header = transit->header, .payload_count = transit->payload_count};
     memcpy(packet.payloads, transit->payloads, transit->payload_count * sizeof packet.payloads[0]);
     const bool to_host = transit->to_host;
+    const uint64_t incarnation = transit->incarnation;
     free(transit);
     if (to_host)
         host_receive(sim, &caller, &packet);
     else if (is_direct)
         sim_port_receive(client->port, caller.host_index, &packet);
     else
-        process_receive(sim, caller.client_index, caller.host_index, &packet);
+        process_receive(sim, caller.client_index, caller.host_index, incarnation, &packet);
     packet_fini(&packet);
 }
 

@@ -243,10 +243,13 @@ void process_drain(struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- events */
 
-void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet)
+void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, uint64_t incarnation,
+                     struct packet *packet)
 {
     struct sim_client *client = &sim->clients[client_index];
     CHECK(peer_of_host(client, host_index) < client->peers_told);
+    /* A simulated connection may outlive its host's directory, so each packet stands for a greeting. */
+    const struct registration greeter = {sim->hosts[host_index].id, incarnation};
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
@@ -258,9 +261,14 @@ void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index
         if (sim->listener)
             sim->listener->on_reply(client_index, &reply, sim->listener->arg);
         const uint32_t sender = access_sender(sim, client_index, host_index, &reply);
-        if (sender != UINT32_MAX)
-            client_receive(client->engine, process_now(sim, client_index), peer_of_host(client, sender), &reply);
+        if (sender == UINT32_MAX)
+            continue;
+        if (process_role(sim, client_index) != ROLE_AGENT)
+            client_peer_greets(client->engine, peer_of_host(client, sender), &greeter);
+        client_receive(client->engine, process_now(sim, client_index), peer_of_host(client, sender), &reply);
     }
+    if (client_meets_new_cluster(client->engine))
+        broken(sim, "amnesia", "a client takes host %s for one of a new cluster", greeter.host.text);
     process_drain(sim, client_index);
 }
 

@@ -448,7 +448,9 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
         client->counters.dropped += !had_cluster;
         return;
     }
-    if (!peer_is_of_other_cluster(client, &client->peers[peer_index]))
+    if (!had_cluster)
+        directories_take_cluster(client);
+    if (!peer_is_of_other_cluster(client, &client->peers[peer_index]) && directories_trust(client, peer_index))
         pool_note_copy(client, peer_index, reply->hello.copy_serial, now_ns);
     if (!had_cluster && reply->hello.copy_serial == 0)
         connect_ahead(client);
@@ -506,6 +508,14 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
 {
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
+    struct operation *operation = find(client, reply->op);
+    const enum directory_verdict verdict = directories_judge(client, peer_index, operation, reply);
+    if (verdict == DIRECTORY_ASK_AGAIN)
+        dispatch_resend(client, peer_index, UINT64_MAX);
+    if (verdict != DIRECTORY_TAKE) {
+        peer_note_heard(client, peer_index);
+        return;
+    }
     if (reply->kind != MESSAGE_HINT && reply->kind != MESSAGE_READ_MAP) /* A waiting host answers these, too. */
         client->peers[peer_index].fence = reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
@@ -521,7 +531,6 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
         watches_take_reply(client, peer_index, reply, now_ns);
         return;
     }
-    struct operation *operation = find(client, reply->op);
     if (!operation) {
         /* The operation has ended. Most often, this member was not needed for its quorum. */
         peer_note_heard(client, peer_index);
@@ -562,19 +571,6 @@ void client_peer_is_too_old(struct client *client, uint64_t now_ns, unsigned pee
     client_peer_speaks_other_version(client, now_ns, peer_index);
 }
 
-/* Send the requests again that were sent to a peer before `before_ns` and have no reply. */
-static void resend(struct client *client, unsigned peer_index, uint64_t before_ns)
-{
-    for (uint32_t i = 0; i < client->slot_count; i++) {
-        struct operation *operation = client->operations[i];
-        const int member_index = operation_member_of_peer(client, operation, peer_index);
-        if (member_index < 0)
-            continue;
-        ask_resend(&operation->ask, (unsigned)member_index, before_ns);
-        operation_settle(client, operation);
-    }
-}
-
 void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role)
 {
     CHECK(peer_index < client->peer_count);
@@ -603,12 +599,13 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->speaks_other_version = peer->is_too_old = false;
     peer->hello_ns = now_ns;
     peer->is_greeted = false;
+    peer->directory = (struct peer_directory){0};
     peer->may_watch = false;
     peer->is_doubted = peer->name.has_cluster = false;
     client->next_hinted = &client->hinted;
     peer_update_role(client);
     peer_note_heard(client, peer_index);
-    resend(client, peer_index, UINT64_MAX);
+    dispatch_resend(client, peer_index, UINT64_MAX);
     watches_take_connection(client, peer_index, now_ns);
 }
 
@@ -620,7 +617,7 @@ void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_inde
         peer->awaited_since_ns = 0;
         peer->hello_ns = now_ns;
     }
-    resend(client, peer_index, before_ns);
+    dispatch_resend(client, peer_index, before_ns);
 }
 
 uint64_t client_needed_since(const struct client *client, unsigned peer_index)
@@ -693,7 +690,8 @@ uint64_t client_wake_ns(const struct client *client)
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
 {
-    if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
+    if (directories_next_send(client, now_ns, send) || confirm_next_send(client, send) ||
+        peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
         locate_next_send(client, now_ns, send) || pool_next_send(client, send) ||
         mapless_next_send(client, now_ns, send) || key_holds_next_send(client, send)) {
         client->counters.messages_sent++;

@@ -317,6 +317,13 @@ const char *client_too_old_seed(const struct client *client);
  */
 void client_peer_proved(struct client *client, unsigned peer_index, const struct host_id *host, enum role role);
 /**
+ * The greeting of the peer's present connection has shown this host and incarnation. Call it after client_peer_up(),
+ * and before any reply. Without it, the client would not notice a cluster that has come back empty.
+ */
+void client_peer_greets(struct client *client, unsigned peer_index, const struct registration *host);
+/** Whether some peer is a host that has come back empty, as a new cluster. */
+bool client_meets_new_cluster(const struct client *client);
+/**
  * An attempt to connect to a peer that is down was refused, by the host or by this side. An operation ends with
  * AREG_EACCES when the refusals since its submission leave no quorum, so attempts must repeat at least once a second.
  */

@@ -321,6 +321,18 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
         dispatch_give_up(client, operation, AREG_EBUSY, now_ns);
 }
 
+void dispatch_resend(struct client *client, unsigned peer_index, uint64_t before_ns)
+{
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        struct operation *operation = client->operations[i];
+        const int member_index = operation_member_of_peer(client, operation, peer_index);
+        if (member_index < 0)
+            continue;
+        ask_resend(&operation->ask, (unsigned)member_index, before_ns);
+        operation_settle(client, operation);
+    }
+}
+
 /* The time is relative, so the clocks of client and host need not agree. */
 static uint32_t due_ms_of(const struct operation *operation, uint64_t now_ns)
 {

@@ -20,6 +20,7 @@
  *   found.c        what the value that decide.c has found means for the operation
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
+ *   directories.c  drops the replies of hosts that have come back empty, as a new cluster
  *   denials.c      whether denied access ends an operation, and why
  *   carried.c      the value that an operation carries from one configuration to the next
  *   chain.c        runs writes to one key in order
@@ -40,6 +41,7 @@
 #include "client/dap/config.h"
 #include "client/engine/client.h"
 #include "client/engine/decision.h"
+#include "client/engine/directories.h"
 #include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
@@ -69,6 +71,7 @@ struct client_peer {
     enum fence_state fence;    /* as its last reply on this connection has shown it */
     bool may_watch;            /* it has answered a HELLO on this connection, and no watch's reply is overdue since */
     struct client_peer_name name;
+    struct peer_directory directory;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
     struct host_id moved;  /* the host that the setting `moved` places at this address; "": none */
     uint64_t hello_ns_min; /* such an address is a seed only after the real ones have had their chance */
@@ -100,6 +103,12 @@ struct view {
     uint32_t piece_count;
     uint64_t ceiling_z; /* the largest that a member has shown */
 };
+
+/** Whether it is a c0 of the cluster file, which names no incarnations. */
+static inline bool view_is_of_file(const struct view *view)
+{
+    return view->config.index == 0 && shard_is_genesis(view->config.shard);
+}
 
 /* After this time, a waiting operation asks whether its configuration is still in use; then every HINT_NS_AGAIN. */
 #define HINT_NS_FIRST UINT64_C(100000000)
@@ -413,6 +422,7 @@ struct client {
     enum role role;            /* the most limited one among the connections */
     uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: no refusals */
     bool has_doubts;           /* some peer may have `is_doubted`, and not be greeted yet */
+    bool may_probe;            /* some peer may need a probe (directories.c) */
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
 
@@ -451,6 +461,8 @@ struct client {
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
     struct own_put **own_puts;                 /* likewise; NULL before the first intent */
+
+    struct known_directories directories[HOST_COUNT_MAX]; /* by the host's position in the cluster file */
 };
 
 /* chain.c */
@@ -474,7 +486,7 @@ void confirm_fini(struct client *client);
 /* peers.c */
 /** The index of the peer with this address, added if it is new; -1: too many peers. */
 int peer_add(struct client *client, const char *address);
-/** Whether the peer at a member's address has proved to be another host. */
+/** Whether the peer at a member's address has proved to be another host, or a host of a new cluster. */
 bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index);
 /** Whether requests can be sent to this member now. */
 bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index);
@@ -752,6 +764,8 @@ void dispatch_dropped(struct client *client, struct operation *operation, uint64
 void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns);
 /** End the operation without a result: with AREG_EMAYBE if it may have an effect, else with `error`. */
 void dispatch_give_up(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns);
+/** Send the requests again that were sent to a peer before `before_ns` and have no reply. */
+void dispatch_resend(struct client *client, unsigned peer_index, uint64_t before_ns);
 /** The operation's next request; false: none is due. */
 bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send);
 

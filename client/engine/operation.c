@@ -330,6 +330,8 @@ static const char *silence_at(const struct client *client, const struct client_p
         return "has no trusted key";
     if (peer->is_too_old)
         return strstr(before, LEVEL_TOO_OLD_TEXT) ? "runs an older release, too" : LEVEL_TOO_OLD_TEXT;
+    if (peer->is_up && directory_is_foreign(&peer->directory))
+        return "came back as a new cluster";
     if (peer_is_of_other_cluster(client, peer))
         return "has another cluster file";
     if (!client->cluster && peer->outvoted_count > 0)
@@ -402,7 +404,7 @@ static void describe_missing(struct client *client, struct operation *operation,
         const struct client_peer *peer = &client->peers[operation->view->peers[i]];
         if (error == AREG_EFULL && status == REPLY_OK && peer->is_up)
             continue; /* The operation has not waited for its answer. */
-        const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
+        const bool is_other = leads_elsewhere(client, operation->view, i) && !directory_is_foreign(&peer->directory);
         used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s",
                                        used_bytes ? "; " : "", member->id.text, member->address,
                                        is_other ? "the address leads to host " : silence_at(client, peer, status, text),
@@ -517,6 +519,8 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     struct client_done *outcome = &operation->outcome;
     if (error == AREG_EACCES || error == AREG_EMAYBE)
         denials_describe(client, operation, error);
+    if ((error == AREG_EUNAVAIL || error == AREG_EMAYBE) && outcome->detail[0] == 0)
+        directories_describe(client, operation);
     if (error == AREG_ECORRUPT && operation->ask.config)
         describe_damaged(operation);
     else if (error != AREG_ECORRUPT && is_about_hosts(error) && outcome->detail[0] == 0)

@@ -66,6 +66,8 @@ bool peer_is_other(const struct client *client, const struct view *view, unsigne
 {
     const struct client_peer *peer = &client->peers[view->peers[member_index]];
     const struct host_id *id = &view->config.members[member_index].id;
+    if (directory_is_foreign(&peer->directory) && view_is_of_file(view))
+        return true;
     if (peer->proved.text[0])
         return !host_id_equal(&peer->proved, id) && !PLANTED(PLANT_PROOF_IGNORED);
     /* Another member has moved to this member's address. */
@@ -213,6 +215,7 @@ enum areg_error client_inherit(struct client *client, const struct client *model
         peer->hello_ns_min = model->peers[i].hello_ns_min;
     }
     client->seed_count = model->seed_count;
+    memcpy(client->directories, model->directories, sizeof client->directories);
     client->pool = model->pool;
     client->search.old_serial = model->map ? model->map->serial : 0;
     if (!model->cluster)
@@ -222,7 +225,7 @@ enum areg_error client_inherit(struct client *client, const struct client *model
         return AREG_ENOMEM;
     for (uint32_t i = 0; i < model->shards.count; i++) {
         const struct view *view = ((const struct known_shard *)model->shards.entries[i].slot)->current;
-        if (!view || (view->config.index == 0 && shard_is_genesis(view->config.shard)))
+        if (!view || view_is_of_file(view))
             continue;
         view_unref(sequence_adopt(client, view->descriptor));
         if (!sequence_known(client, view->config.shard))

@@ -116,6 +116,7 @@ static enum areg_error handle_create(struct areg_client **client, const struct w
         return AREG_ENOMEM;
     const uint32_t timeout_ms = model ? model->timeout_ms : where->timeout_ms;
     made->timeout_ms = options->timeout_ms ? options->timeout_ms : timeout_ms ? timeout_ms : TIMEOUT_MS_DEFAULT;
+    made->is_of_host = model ? model->is_of_host : where->is_of_host;
     made->may_throttle = throttle_is("on");
     enum areg_error error = make_tickets(made, options->inflight_max ? options->inflight_max : INFLIGHT_DEFAULT);
     if (!error)
@@ -299,6 +300,7 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
     struct where *where = calloc(1, sizeof *where);
     if (!where)
         return AREG_ENOMEM;
+    where->is_of_host = true;
     where->seed_count = seed_count;
     for (unsigned i = 0; i < seed_count; i++)
         snprintf(where->seeds[i], sizeof where->seeds[i], "%s", seeds[i]);

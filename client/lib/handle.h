@@ -75,6 +75,7 @@ struct areg_client {
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of areg_use_pool(); "": none */
     const char *new_pool;               /* handle_new_pool(), once it is known */
     bool reads_batches; /* its gets outlast their timeout while their hosts deliver other values (`stall_ns`) */
+    bool is_of_host;    /* it goes on with a cluster that has come back empty: hosts have their own rules for that */
     bool may_throttle;  /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;

@@ -95,11 +95,19 @@ struct line_state hub_line_state(const struct areg_client *client, uint16_t line
     return (struct line_state){.denial = hub->lines[line].denial, .is_absent = dealers_is_absent(hub->dealers, line)};
 }
 
+static void tell_greeter(struct areg_client *client, unsigned line_index)
+{
+    if (!client->is_of_host)
+        client_peer_greets(client->engine, client->seat.peers[line_index],
+                           link_greeter(client->seat.hub->lines[line_index].link));
+}
+
 static void tell_up(struct areg_client *client, unsigned line_index)
 {
     const struct proof proof = dealers_proof(client->seat.hub->dealers, line_index);
     client_peer_proved(client->engine, client->seat.peers[line_index], &proof.host, proof.role);
     client_peer_up(client->engine, clock_now_ns(), client->seat.peers[line_index]);
+    tell_greeter(client, line_index);
 }
 
 static void disconnect_unused(struct areg_client *client, uint64_t now_ns)
@@ -235,7 +243,7 @@ static struct areg_client *find_client(const struct hub *hub, unsigned number)
     return client && client->engine ? client : NULL;
 }
 
-enum line_event { LINE_UP, LINE_DOWN, LINE_REFUSED, LINE_OTHER_VERSION, LINE_TOO_OLD };
+enum line_event { LINE_UP, LINE_GREETED, LINE_DOWN, LINE_REFUSED, LINE_OTHER_VERSION, LINE_TOO_OLD };
 
 /* Tell all engines that use this host. */
 static void tell_all(struct hub *hub, unsigned line_index, enum line_event event, enum denial denial)
@@ -249,6 +257,8 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
             continue;
         if (event == LINE_UP)
             tell_up(client, line_index);
+        else if (event == LINE_GREETED)
+            tell_greeter(client, line_index);
         else if (event == LINE_DOWN)
             client_peer_down(client->engine, clock_now_ns(), peer_index);
         else if (event == LINE_REFUSED)
@@ -323,7 +333,10 @@ static void take_packet(struct hub *hub, uint16_t line_index, struct packet *pac
     const uint64_t now_ns = clock_now_ns();
     if (packet->payload_count > 0)
         tell_delivery(hub, line_index, now_ns);
+    const uint64_t incarnation = link_greeter(link)->incarnation;
     const enum areg_error error = link_receive(link, now_ns, packet);
+    if (link_greeter(link)->incarnation != incarnation)
+        tell_all(hub, line_index, LINE_GREETED, DENIAL_NONE);
     dealers_offer(hub->dealers, line_index, link_next_place(link));
     if (error == AREG_OK) {
         read_packet(hub, line_index, packet);

@@ -148,7 +148,8 @@ static void learn(struct search *search, uint32_t shard, struct link next)
 static enum direct_verdict hear(struct direct *direct, struct direct_request *asked)
 {
     learn(direct->arg, asked->request.shard, asked->reply.next);
-    if (asked->reply.next.status == LINK_FINALIZED) /* for the next call, when these hosts may be gone */
+    /* This is for the next call, when these hosts may be gone. */
+    if (asked->reply.next.status == LINK_FINALIZED && !client_meets_new_cluster(direct->port->engine))
         client_adopt_config(direct->port->engine, clock_now_ns(), asked->reply.next.descriptor);
     if (asked->reply.fence == FENCE_NONE || asked->request.kind == MESSAGE_HINT)
         return DIRECT_ACCEPT;
@@ -219,7 +220,7 @@ static enum direct_verdict hear_copy(struct direct *direct, struct direct_reques
 {
     struct search *search = direct->arg;
     struct map *map = NULL;
-    if (asked->reply.status != REPLY_OK)
+    if (asked->reply.status != REPLY_OK || client_meets_new_cluster(direct->port->engine))
         return DIRECT_ACCEPT;
     if (asked->request.kind == MESSAGE_HELLO && asked->reply.hello.copy_serial > search->copy_serial) {
         search->copy_serial = asked->reply.hello.copy_serial;

@@ -176,7 +176,7 @@ enum areg_error where_parse_partial(const char *text, struct where *where, char 
     where->seed_count = where->host_key_count = where->moved.count = 0;
     where->secret_path[0] = where->values_path[0] = where->pool[0] = 0;
     where->timeout_ms = 0;
-    where->has_pool = false;
+    where->has_pool = where->is_of_host = false;
     why[0] = 0;
     if (!text || !*text)
         return why_fail(why, AREG_EINVAL, "no seeds and no settings file were given");

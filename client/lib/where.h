@@ -20,6 +20,7 @@ struct where {
     char secret_path[PATH_MAX];                  /* "": not set */
     char values_path[PATH_MAX];
     struct moved moved; /* of that setting, and of seeds with an id */
+    bool is_of_host;    /* never set by where_parse(); see struct areg_client */
 };
 
 /** What a pool's name must be like, for messages. */

@@ -59,16 +59,17 @@ struct gathering {
 /** The state of a client's end. */
 struct client_end {
     enum host_release release;
-    bool has_dropped;       /* replies, while the release was unknown */
-    bool wants_greeting;    /* a HELLO is due */
-    uint64_t granted;       /* position up to which large payloads may be sent */
-    uint64_t unasked_bytes; /* payloads up to this size need no grant */
-    uint64_t told_want;     /* the last `want` sent to the host */
-    bool wants_ping;        /* a ping is due */
-    uint64_t pinged_ns;     /* time of the last ping */
-    uint64_t silent_ns;     /* time of the first ping since the host was last heard; 0: none */
-    uint64_t left_ns;       /* when the socket last made progress sending */
-    uint64_t lost_ns;       /* unanswered requests posted before this time are lost */
+    struct registration greeter; /* from the first HELLO of the connection */
+    bool has_dropped;            /* replies, while the release was unknown */
+    bool wants_greeting;         /* a HELLO is due */
+    uint64_t granted;            /* position up to which large payloads may be sent */
+    uint64_t unasked_bytes;      /* payloads up to this size need no grant */
+    uint64_t told_want;          /* the last `want` sent to the host */
+    bool wants_ping;             /* a ping is due */
+    uint64_t pinged_ns;          /* time of the last ping */
+    uint64_t silent_ns;          /* time of the first ping since the host was last heard; 0: none */
+    uint64_t left_ns;            /* when the socket last made progress sending */
+    uint64_t lost_ns;            /* unanswered requests posted before this time are lost */
     uint64_t wake_ns;
     uint64_t kept_bytes; /* bytes still queued after the last link_drop_before() */
 };

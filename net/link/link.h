@@ -112,6 +112,9 @@ void link_connect(struct peer_link *link, uint64_t now_ns);
 /** Whether the host on this connection has shown that it is of a release before those of core/level.h. */
 bool link_host_is_too_old(const struct peer_link *link);
 
+/** The id and incarnation of the host on this connection, lent. They come before its first vote; zeroes until then. */
+const struct registration *link_greeter(const struct peer_link *link);
+
 enum link_verdict {
     LINK_FINE,
     LINK_LOST,   /* requests that were posted before *lost_before_ns, and have no answer, are to be posted again */

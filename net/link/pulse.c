@@ -74,9 +74,27 @@ static bool is_for_link_alone(struct peer_link *link, const struct packet *packe
     return is_ours && count > 0;
 }
 
+static void note_greeter(struct client_end *client, const struct packet *packet)
+{
+    struct packet_reader reader;
+    struct reply reply;
+    uint32_t version;
+    if (client->greeter.incarnation != 0 || packet_open(&reader, packet, &version) != AREG_OK)
+        return;
+    while (client->greeter.incarnation == 0 && packet_next_reply(&reader, &reply) == AREG_OK)
+        if (reply.kind == MESSAGE_HELLO && reply.status == REPLY_OK)
+            client->greeter = (struct registration){reply.hello.host, reply.hello.incarnation};
+}
+
+const struct registration *link_greeter(const struct peer_link *link)
+{
+    return &link->client.greeter;
+}
+
 enum areg_error pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns)
 {
     struct client_end *client = &link->client;
+    note_greeter(client, packet);
     const enum areg_error error = host_release_screen(&client->release, packet);
     if (error == AREG_EVERSION)
         outgoing_drop(link);

@@ -67,6 +67,20 @@ static void the_first_requests_do_not_wait_for_the_release(void **state)
     assert_true(link_has_pieces(fixture->client));
 }
 
+static void each_connection_shows_its_own_incarnation_before_its_votes(void **state)
+{
+    struct fixture *fixture = *state;
+    struct reply hello = plain_hello;
+    for (hello.hello.incarnation = 1; hello.hello.incarnation <= 2; hello.hello.incarnation++) {
+        link_connect(fixture->client, fixture->now_ns);
+        assert_int_equal(link_greeter(fixture->client)->incarnation, 0);
+        assert_int_equal(hear(fixture, &hello, NULL, NULL), AREG_ENOTFOUND);
+        assert_int_equal(hear(fixture, NULL, "{\"version\":\"0.3.0\"}", &vote), AREG_OK);
+        assert_int_equal(link_greeter(fixture->client)->incarnation, hello.hello.incarnation);
+        assert_string_equal(link_greeter(fixture->client)->host.text, "s1");
+    }
+}
+
 static void a_host_without_a_level_is_judged_by_the_version_in_its_status(void **state)
 {
     struct fixture *fixture = *state;
@@ -145,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_FIXTURE(the_first_requests_do_not_wait_for_the_release),
+        WITH_FIXTURE(each_connection_shows_its_own_incarnation_before_its_votes),
         WITH_FIXTURE(a_host_without_a_level_is_judged_by_the_version_in_its_status),
         WITH_FIXTURE(a_host_that_is_too_old_gets_only_greetings_and_none_of_its_votes_passes),
         WITH_FIXTURE(a_host_of_an_unknown_release_is_not_called_old_and_its_votes_are_asked_for_again),
