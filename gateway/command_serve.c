@@ -41,6 +41,8 @@ struct service {
 
     struct gateway gateway;
     struct areg_client *client;
+    bool has_read_pool;
+    bool has_refused_pool; /* in the present outage */
     struct MHD_Daemon *server;
     struct http_server *metrics_server;
     struct notifier notifier;
@@ -96,15 +98,42 @@ static enum areg_error probe(struct service *service)
     return error;
 }
 
-/* A handle never leaves its cluster and its pool. But both may have been made anew, and restored from an export. */
-static bool start_over(struct service *service)
+static bool note_bucket(const struct areg_object_info *record, void *has_bucket)
+{
+    (void)record;
+    *(bool *)has_bucket = true;
+    return false;
+}
+
+static bool finds_bucket(struct service *service, struct areg_client *client)
+{
+    const struct areg_object_query query = {.prefix = BUCKETS_PREFIX, .prefix_bytes = strlen(BUCKETS_PREFIX)};
+    bool has_bucket = false;
+    if (areg_object_list(client, &query, note_bucket, &has_bucket) != AREG_OK)
+        return false;
+    if (!has_bucket && !service->has_refused_pool)
+        log_write(
+            &service->gateway.log, LOG_WARN,
+            "the pool has no bucket, so the cluster may have come back empty; if requests keep failing, start the "
+            "hosts with their former data directories, restore the cluster, or restart the gateway");
+    service->has_refused_pool = !has_bucket;
+    return has_bucket;
+}
+
+/*
+ * A handle never leaves its cluster and its pool. But both may have been made anew, and restored from an export. A new
+ * handle would also take a cluster that has come back empty. So after an outage, the pool must have a bucket. An
+ * `error` of AREG_EINVAL is no outage: the admin has deleted the pool.
+ */
+static bool start_over(struct service *service, enum areg_error error)
 {
     struct areg_client *client;
     enum exit_code code;
     char why[WHY_TEXT_BYTES];
     if (!call_open(service->call, &client, &code))
         return false;
-    const bool is_found = read_pool(client, why) == AREG_OK;
+    const bool may_be_empty = error == AREG_EINVAL || !service->has_read_pool;
+    const bool is_found = read_pool(client, why) == AREG_OK && (may_be_empty || finds_bucket(service, client));
     areg_close(is_found ? service->client : client);
     if (!is_found)
         return false;
@@ -124,6 +153,8 @@ static void note_probe(struct service *service, enum areg_error error)
         log_write(&gateway->log, LOG_INFO, "the pool is available");
     }
     gateway->is_cluster_up = !error;
+    service->has_read_pool |= !error;
+    service->has_refused_pool &= error != AREG_OK;
 }
 
 /* False: a signal has asked to stop. */
@@ -146,7 +177,7 @@ static void serve(struct service *service)
         if (clock_now_ms() < probed_ms + PROBE_MS)
             continue;
         const enum areg_error error = probe(service);
-        note_probe(service, error && !gateway->is_cluster_up && start_over(service) ? AREG_OK : error);
+        note_probe(service, error && !gateway->is_cluster_up && start_over(service, error) ? AREG_OK : error);
         probed_ms = clock_now_ms();
     }
     gateway->is_stopping = true;

@@ -83,6 +83,32 @@ class Clusters(S3Test):
         self.assert_holds(SMALL)
         self.s3.put(self.path, b"new").expect()
 
+    def test_a_cluster_that_came_back_empty_is_503_until_its_volumes_are_back(self):
+        cluster = self.enterContext(new_cluster())
+
+        def swap_directories(away, back=None):
+            cluster.stop()
+            for host in cluster.ids:
+                (cluster.dir / host).rename(cluster.dir / f"{host}.{away}")
+                if back:
+                    (cluster.dir / f"{host}.{back}").rename(cluster.dir / host)
+            cluster.start_hosts()
+
+        def is_refused():
+            replies = in_parallel(*[functools.partial(self.s3.get, self.path)] * 4)  # These need new handles, too.
+            return all(b"came back as a new cluster" in reply.expect(503).body for reply in replies)
+
+        self.start("--timeout", "1s", cluster=cluster)
+        self.s3.put(self.path, SMALL).expect()
+        swap_directories("volume")
+        harness.wait_until(is_refused, 30, "the gateway names the cause")
+        must(cluster.reconfig("pool", "create", "objects", "--objects", "--code", "rs:3,1", "--shards", 2))
+        harness.wait_until(lambda: is_refused() and "has no bucket" in self.gateway.log(), 30,
+                           "the gateway has found the empty pool")
+        self.assertTrue(is_refused())
+        swap_directories("empty", back="volume")
+        harness.wait_until(lambda: self.s3.get(self.path).body == SMALL, 30, "the gateway serves again")
+
     def test_a_slow_copy_sends_200_early_and_then_its_result_or_its_error(self):
         cluster = create_pool(self.enterContext(ProxiedCluster("s3-slow", 1, code="repl:1")))
         self.start("--timeout", "60s", cluster=cluster)
