@@ -211,6 +211,8 @@ void upkeep_plan_sweep(struct replica *replica, const struct membership *members
                        struct tag confirmed, uint64_t now_ns);
 /** A member seems to have missed a write: have the configuration surveyed soon. */
 void upkeep_report_missed(struct replica *replica, struct membership *membership, uint64_t now_ns);
+/** A handoff has come together with the host's own fragment: its member is slow, or down. */
+void upkeep_report_early_handoff(struct replica *replica, struct membership *membership, uint64_t now_ns);
 void upkeep_count_trims(struct replica *replica, const struct answer_effect *effect);
 
 #endif

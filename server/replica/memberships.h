@@ -57,6 +57,7 @@ struct membership {
     bool has_news;            /* private: it is in the list `changed` */
     struct membership *also;  /* private: the next membership in `changed` or in `removed` */
     uint64_t missed_ns;       /* when it last reported a missed write; 0: never */
+    uint64_t handoff_ns;      /* the same for a handoff in the first round of a write */
     uint64_t remove_ns;       /* if it is emptied: when to delete its records; UINT64_MAX: never */
 
     struct config config;

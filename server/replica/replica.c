@@ -356,6 +356,8 @@ static enum areg_error put_data(struct replica *replica, struct membership *memb
         return error;
     if (!has_own) /* That member was only late, so no return will start the survey that frees its handoff. */
         upkeep_report_missed(replica, membership, now_ns);
+    else if (request->put_data.handoffs.positions.bits)
+        upkeep_report_early_handoff(replica, membership, now_ns);
     claims_note_stored(replica, &seat, request->key);
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;

@@ -17,6 +17,7 @@ struct suspect {
     /* Counted; has a new mark, new hollow handoffs, or a corrupt record. Empty: the host has missed a write. */
     struct slice key;
     struct voters hollow;   /* the positions of these handoffs */
+    bool is_early_handoff;  /* without a key: it has stored a handoff for a member that is slow or down */
     uint64_t dropped_slots; /* after an overflow: suspect_slot_bit() of each key that was dropped */
 };
 

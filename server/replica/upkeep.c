@@ -104,6 +104,14 @@ void upkeep_report_missed(struct replica *replica, struct membership *membership
     suspects_add(&replica->suspects, (struct suspect){.slot = membership->slot});
 }
 
+void upkeep_report_early_handoff(struct replica *replica, struct membership *membership, uint64_t now_ns)
+{
+    if (membership->handoff_ns != 0 && now_ns < membership->handoff_ns + MISSED_REPEAT_NS)
+        return;
+    membership->handoff_ns = now_ns;
+    suspects_add(&replica->suspects, (struct suspect){.slot = membership->slot, .is_early_handoff = true});
+}
+
 static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn, uint64_t now_ns, bool is_stopping)
 {
     for (unsigned taken = 0; taken < SWEEP_PER_TICK; taken++) {

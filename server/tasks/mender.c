@@ -292,7 +292,8 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     uint64_t pause_ns = routine_pause_ns(mender);
     ward_note_survey(ward);
     ward->handoff_pause_ns = u64_min(u64_max(2 * ward->handoff_pause_ns, AGAIN_NS), pause_ns);
-    if (ward->survey.awaits_members)
+    ward->awaits_members = ward->survey.awaits_members;
+    if (ward->awaits_members)
         pause_ns = ward->handoff_pause_ns;
     if (!is_whole || lacks_total(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
@@ -421,6 +422,13 @@ static void take_hollow(struct mender *mender, struct ward *ward, const struct s
     survey_soon(mender, ward, now_ns + AGAIN_NS);
 }
 
+/* During an outage, every write brings handoffs. Their surveys are planned already, with growing pauses. */
+static void take_missed(struct mender *mender, struct ward *ward, const struct suspect *suspect, uint64_t now_ns)
+{
+    if (!suspect->is_early_handoff || !ward->awaits_members)
+        survey_soon(mender, ward, now_ns + MISSED_NS);
+}
+
 static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t now_ns)
 {
     struct suspect suspect;
@@ -429,7 +437,7 @@ static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t
         if (suspect.slot == 0)
             survey_after_overflow(mender, &suspect, now_ns);
         else if (ward && suspect.key.bytes == 0)
-            survey_soon(mender, ward, now_ns + MISSED_NS);
+            take_missed(mender, ward, &suspect, now_ns);
         else if (ward && suspect.hollow.bits)
             take_hollow(mender, ward, &suspect, now_ns);
         else if (ward && !may_repair(mender, ward)) /* The survey finds its mark. */

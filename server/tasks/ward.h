@@ -20,6 +20,7 @@ struct ward {
     bool is_catching_up;
     bool is_asked;       /* the next survey serves tasks_ask() */
     bool is_serving_ask; /* the running one does */
+    bool awaits_members; /* as the last survey has found */
     struct survey survey;
     uint64_t due_ns;    /* of the next survey */
     uint64_t rested_ns; /* no cause but tasks_ask() makes it earlier than this */
