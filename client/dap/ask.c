@@ -245,6 +245,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->delivering = (struct voters){0};
     ask->slow = options->slow;
     ask->absent = options->absent;
+    ask->connected = options->connected;
     ask->near = options->near;
     ask->donors = options->donors;
     ask->asks_all = options->asks_all;
@@ -261,8 +262,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->full_ns = 0;
     ask->due = ask->spared = (struct voters){0};
     ask->replied = ask->first = (struct voters){0};
-    ask->full = (struct voters){0};
-    ask->refused = (struct voters){0};
+    ask->full = ask->refused = (struct voters){0};
     ask->more = (struct voters){0};
     ask->shown = (struct voters){0};
     ask->link = options->link;

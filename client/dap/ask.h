@@ -125,8 +125,12 @@ struct handoff_plan {
     struct handoffs stored;
     struct voters chosen[MEMBER_COUNT_MAX]; /* for each position, the members that are to store its fragment */
     struct voters preferred; /* as holders; a worker sets the new members, since those that stay may be full */
+    struct voters lagging;   /* members that are usually late; set by the engine, like `are_hosts_busy` */
+    struct voters early;     /* those of them whose handoffs were in the first round */
+    struct voters timely;    /* members that have acknowledged before they were late */
     uint64_t begun_ns;
     bool has_sent;
+    bool are_hosts_busy; /* so many members have been late recently that handoffs would only add load */
 };
 
 /* The needed_count of a candidate whose fragments all match their checksums, but do not decode to the value. */
@@ -178,6 +182,7 @@ struct ask {
     struct voters delivering;     /* awaited members whose link is busy with payloads; set by the engine */
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
+    struct voters connected;      /* members to which requests can be sent */
     struct voters near;           /* members whose bytes cross no network: preferred */
     bool is_for_repair;           /* see struct ask_options for these five */
     struct tag preferred;
@@ -305,7 +310,8 @@ struct ask_options {
     size_t awaited_bytes;
     struct voters slow;
     struct voters absent; /* silent for long: operations do not wait for them */
-    struct voters near;   /* a worker's own host */
+    struct voters connected;
+    struct voters near; /* a worker's own host */
     bool asks_all;
     /* A get-data for a repair takes the oldest value that a read may return, since a newer one may never complete. */
     bool is_for_repair;

@@ -31,6 +31,17 @@ bool handoff_is_awaited(const struct ask *ask);
 /** Whether the put-data can go on without this member, which has promised a larger tag. */
 bool handoff_can_replace(const struct ask *ask, unsigned member_index);
 
+/** How promptly the members have answered a write. */
+struct handoff_timing {
+    struct voters judged; /* all but those that have refused, or were not connected */
+    struct voters timely;
+    uint64_t begun_ns;
+    uint64_t late_ns; /* from then on, the others are late beside the quorum */
+};
+
+/** False unless the ask is the complete put-data of a write, which has sent a fragment to every member. */
+bool handoff_time(const struct ask *ask, struct handoff_timing *timing);
+
 /* ---------------------------------------------------------------- get-data */
 
 /** Forget which members have handoffs of this tag. */

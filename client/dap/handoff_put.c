@@ -69,15 +69,25 @@ void handoff_begin(struct ask *ask, uint64_t now_ns)
         ask->wake_ns = 0;
 }
 
+/* A write gives up on a connected member only if that is late beside the others, which may be just as silent. */
+static struct voters find_given_up(const struct ask *ask)
+{
+    return ask->is_new_value ? voters_minus(ask->absent, ask->connected) : ask->absent;
+}
+
 /* Only those of a write leave before k members have their own fragments, because all others may become hollow. */
 static void plan_first_round(struct ask *ask)
 {
-    const struct voters present = voters_minus(voters_all(ask->config->member_count), ask->absent);
+    const struct voters all = voters_all(ask->config->member_count);
+    struct voters present = voters_minus(all, find_given_up(ask));
     const bool is_early = ask->is_new_value || (PLANTED(PLANT_HOLLOW_TOO_EARLY) && !ask->is_move);
     ask->plan.has_sent = true;
     if (!is_early || ask->value.entry.value_bytes == 0 || !ask->dap->is_quorum(ask, present))
         return;
-    for (struct voters left = voters_minus(ask->absent, ask->replied); left.bits;)
+    if (ask->dap->is_quorum(ask, voters_minus(present, ask->plan.lagging)))
+        ask->plan.early = voters_common(present, ask->plan.lagging);
+    present = voters_minus(present, ask->plan.early);
+    for (struct voters left = voters_minus(all, voters_union(present, ask->replied)); left.bits;)
         choose_holders(ask, voters_take_first(&left), present, present);
 }
 
@@ -133,12 +143,18 @@ enum areg_error handoff_attach(struct ask *ask, struct request *request)
 
 /* ---------------------------------------------------------------- after the quorum */
 
-static uint64_t patience_ns_of(const struct ask *ask)
+/* A member is late if it needs this much longer than the quorum. */
+static uint64_t lateness_ns_of(const struct ask *ask)
 {
     const uint64_t usual_ns = ask->hedge_ns + fragment_bytes_of(ask) * ask->hedge_kib_ns / 1024;
     const uint64_t own_ns = LATE_FACTOR * (ask->quorum_ns - ask->plan.begun_ns);
-    const uint64_t least_ns = u64_max(HANDOFF_LATE_NS_MIN, ask->patience_ns);
-    return ask_limit_patience_ns(ask, u64_max(least_ns, u64_max(usual_ns, own_ns)));
+    return u64_max(HANDOFF_LATE_NS_MIN, u64_max(usual_ns, own_ns));
+}
+
+static uint64_t patience_ns_of(const struct ask *ask)
+{
+    const uint64_t least_ns = ask->plan.are_hosts_busy ? ASK_PATIENCE_NS : ask->patience_ns;
+    return ask_limit_patience_ns(ask, u64_max(least_ns, lateness_ns_of(ask)));
 }
 
 /* Whether the member may still store in time what it was sent, or will be. If so, wake up when it is late. */
@@ -152,7 +168,7 @@ static bool is_hopeful(struct ask *ask, unsigned member_index, uint64_t now_ns)
     if (has_own && !member->is_awaited)
         return true;
     /* No client waits for a move, so it waits for a member that may be restarting. */
-    if (!has_own && (voters_has(ask->absent, member_index) || (is_lost && !ask->is_move)))
+    if (!has_own && (voters_has(find_given_up(ask), member_index) || (is_lost && !ask->is_move)))
         return false;
     const uint64_t late_ns = (has_own ? member->sent_ns : ask->quorum_ns) + patience_ns_of(ask);
     if (now_ns >= late_ns || (has_own && is_lost))
@@ -197,12 +213,16 @@ static void send_owed(struct ask *ask, struct voters members, struct voters unco
 
 bool handoff_complete(struct ask *ask, uint64_t now_ns)
 {
-    const struct voters uncovered = code_hands_off(ask->config->code) ? find_uncovered(ask) : (struct voters){0};
-    if (uncovered.bits == 0 || (PLANTED(PLANT_TRANSFER_WITHOUT_COVER) && ask->is_move) ||
-        (PLANTED(PLANT_NO_HANDOFFS) && !ask->is_move))
+    if (!code_hands_off(ask->config->code))
         return true;
     if (ask->quorum_ns == 0)
         ask->quorum_ns = now_ns;
+    if (now_ns < ask->quorum_ns + lateness_ns_of(ask))
+        ask->plan.timely = ask->replied;
+    const struct voters uncovered = find_uncovered(ask);
+    if (uncovered.bits == 0 || (PLANTED(PLANT_TRANSFER_WITHOUT_COVER) && ask->is_move) ||
+        (PLANTED(PLANT_NO_HANDOFFS) && !ask->is_move))
+        return true;
     struct voters hopeful = {0};
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (is_hopeful(ask, i, now_ns))
@@ -225,8 +245,8 @@ bool handoff_complete(struct ask *ask, uint64_t now_ns)
     const enum areg_error error = is_hopeless ? error_without_holders(ask) : AREG_OK;
     if (error)
         ask_fail(ask, error);
-    else
-        send_owed(ask, eligible, uncovered);
+    else /* If a holder had no room for an early handoff, its member gets the usual time. */
+        send_owed(ask, eligible, voters_minus(uncovered, voters_common(ask->plan.early, hopeful)));
     return false;
 }
 
@@ -239,4 +259,21 @@ bool handoff_is_awaited(const struct ask *ask)
 bool handoff_can_replace(const struct ask *ask, unsigned member_index)
 {
     return handoff_is_awaited(ask) && !voters_has(ask->replied, member_index);
+}
+
+bool handoff_time(const struct ask *ask, struct handoff_timing *timing)
+{
+    if (ask->state != ASK_DONE || !ask->config || !handoff_is_awaited(ask) || !ask->is_new_value ||
+        ask->value.entry.value_bytes == 0)
+        return false;
+    *timing = (struct handoff_timing){
+        .timely = ask->plan.timely, .begun_ns = ask->plan.begun_ns, .late_ns = ask->quorum_ns + lateness_ns_of(ask)};
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const struct ask_member *member = &ask->members[i];
+        if (member->sent_count == 0)
+            return false;
+        if (member->sent_ns != 0 && (member->status == REPLY_OK || member->status == REPLY_BUSY))
+            voters_add(&timing->judged, i);
+    }
+    return true;
 }

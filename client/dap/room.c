@@ -10,7 +10,8 @@ enum { REFUSAL_COUNT_MAX = 4 };
 uint32_t room_needed_bytes(const struct ask_options *options, size_t value_bytes)
 {
     const struct code code = options->config->code;
-    const uint64_t handoff_count = code_hands_off(code) ? u64_min(voters_count(options->absent), code.n - code.k) : 0;
+    const unsigned down_count = voters_count(voters_minus(options->absent, options->connected));
+    const uint64_t handoff_count = code_hands_off(code) ? u64_min(down_count, code.n - code.k) : 0;
     return (uint32_t)u64_min((1 + handoff_count) * codec_fragment_bytes(value_bytes, code.k), AREG_VALUE_BYTES_MAX);
 }
 

@@ -6,7 +6,7 @@
 
 #include "client/dap/ask.h"
 
-/** What a put of this value needs on one member: its fragment, and the handoffs for absent members. */
+/** What a put of this value needs on one member: its fragment, and the handoffs for members that are down. */
 uint32_t room_needed_bytes(const struct ask_options *options, size_t value_bytes);
 /** Whether some members have answered a put's get-tag as full, and the others that have replied are no quorum. */
 bool room_is_lacking(const struct ask *ask);

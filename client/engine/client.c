@@ -531,6 +531,7 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
         watches_take_reply(client, peer_index, reply, now_ns);
         return;
     }
+    lateness_note_reply(&client->peers[peer_index].lateness, reply, now_ns);
     if (!operation) {
         /* The operation has ended. Most often, this member was not needed for its quorum. */
         peer_note_heard(client, peer_index);

@@ -164,6 +164,7 @@ static void proceed(struct client *client, struct operation *operation, enum are
         dispatch_give_up(client, operation, error, now_ns);
         return;
     }
+    lateness_note_put(client, operation, now_ns);
     if (operation->kind == CLIENT_RECONFIGURE)
         reconfigure_proceed(client, operation, now_ns);
     else if (op_is_errand(operation->kind))
@@ -256,8 +257,10 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
     else if (now_ns >= operation->hint_ns)
         locate_stalled(client, operation, now_ns);
     skip_absent(client, operation, now_ns);
-    if (operation->ask.config && gives_up_on_absent(&operation->ask))
+    if (operation->ask.config && gives_up_on_absent(&operation->ask)) {
         operation->ask.absent = operation_absent(client, operation, now_ns);
+        operation->ask.connected = peer_reachable_members(client, operation->view);
+    }
     proceed(client, operation, operation->ask.config ? ask_tick(&operation->ask, now_ns) : AREG_OK, now_ns);
 }
 

@@ -30,6 +30,7 @@
  *   mapless.c      asks a quorum whether the cluster has no map
  *   pool.c         the client's copy of the map, and the pool that it uses by name
  *   sequence.c     the configurations of a shard, as far as this client knows them
+ *   lateness.c     remembers which hosts were late for writes with handoffs
  *   peers.c        the hosts and their latency; fetches the cluster map
  *   cut.c          the fragments of a value
  *
@@ -42,6 +43,7 @@
 #include "client/engine/client.h"
 #include "client/engine/decision.h"
 #include "client/engine/directories.h"
+#include "client/engine/lateness.h"
 #include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
@@ -78,6 +80,7 @@ struct client_peer {
     enum role role;        /* of this client on that connection */
     enum denial denial;    /* of the last attempt to connect, until REFUSAL_NS has passed */
     uint64_t refused_ns;
+    struct lateness lateness;
 };
 
 /* Interval between retries of an unanswered HELLO. */
@@ -490,6 +493,8 @@ int peer_add(struct client *client, const char *address);
 bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index);
 /** Whether requests can be sent to this member now. */
 bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index);
+/** The members for which that is so. */
+struct voters peer_reachable_members(const struct client *client, const struct view *view);
 /** Call after a connection has come up or gone down. */
 void peer_update_role(struct client *client);
 /** Whether the client's role forbids it to write in this shard. */

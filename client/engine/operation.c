@@ -145,6 +145,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .near = near_members(operation),
         .slow = slow_members(client, operation, now_ns),
         .absent = operation_absent(client, operation, now_ns),
+        .connected = peer_reachable_members(client, view),
         .is_impatient = is_impatient(operation),
         .growth = operation_is_write(operation) ? operation->write.growth : GROWTH_IRRELEVANT,
         /* A reader that writes is for the hosts to deny. */
@@ -245,6 +246,7 @@ void operation_enter(struct client *client, struct operation *operation, enum op
     change_state(operation, state);
     operation->entered_ns = now_ns;
     operation->hint_ns = now_ns + HINT_NS_FIRST;
+    lateness_advise(client, operation);
     if (operation->view && operation->ask.spared.bits == 0)
         confirm_ride(client, operation->view, now_ns);
     operation_settle(client, operation);

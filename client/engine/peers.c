@@ -80,6 +80,15 @@ bool peer_is_reachable(const struct client *client, const struct view *view, uns
     return client->peers[view->peers[member_index]].is_up && !peer_is_other(client, view, member_index);
 }
 
+struct voters peer_reachable_members(const struct client *client, const struct view *view)
+{
+    struct voters members = {0};
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (peer_is_reachable(client, view, i))
+            voters_add(&members, i);
+    return members;
+}
+
 /* Hosts differ for a moment when a key's role changes. What the more limited role sends, all of them allow. */
 void peer_update_role(struct client *client)
 {

@@ -1,6 +1,7 @@
 /* The handoffs of a put-data, with scripted replies, and those of a get-data, with real hosts. The code is ec:3+2. */
 #include "client/dap/handoff.h"
 
+#include "client/dap/room.h"
 #include "codec/checksum.h"
 #include "tests/unit/fixture/script.h"
 
@@ -233,6 +234,74 @@ static void only_a_write_sends_the_handoffs_for_absent_members_in_its_first_roun
         for (unsigned i = 0; i < N; i++)
             assert_int_equal(sent_to(i).positions.bits, 0);
     }
+}
+
+static void begin_write_beside(const char *lagging)
+{
+    script_begin_put(VALUE, (struct voters){0});
+    ask->is_new_value = true;
+    ask->plan.lagging = set_of(lagging);
+    assert_int_equal(take().bits, voters_all(N).bits);
+}
+
+static void lagging_members_get_early_handoffs_only_if_at_most_m_members_are_left_out(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *down, *lagging, *handed;
+    } cases[] = {{"", "34", "34"}, {"3", "4", "34"}, {"4", "34", "34"}, {"", "234", ""}, {"2", "34", "2"}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        reset();
+        asks.options.absent = set_of(cases[i].down);
+        begin_write_beside(cases[i].lagging);
+        struct voters handed = {0};
+        for (unsigned j = 0; j < N; j++)
+            handed = voters_union(handed, sent_to(j).positions);
+        assert_int_equal(handed.bits, set_of(cases[i].handed).bits);
+    }
+}
+
+static void a_write_waits_for_a_lagging_member_whose_handoffs_find_no_room(void **state)
+{
+    (void)state;
+    for (unsigned is_late = 0; is_late <= 1; is_late++) {
+        reset();
+        begin_write_beside("4");
+        for (unsigned i = 0; i < 4; i++) {
+            script_reply(i)->handoffs = (struct voters){0};
+            script_give(i);
+        }
+        assert_int_equal(take().bits, 0);
+        for (struct voters asked = is_late ? wait_for(HANDOFF_LATE_NS_MIN) : take(); asked.bits; asked = take())
+            while (asked.bits)
+                script_refuse(voters_take_first(&asked), REPLY_FULL);
+        assert_int_equal(ask->state, ASK_WAITING);
+        acknowledge(set_of("4"));
+        assert_int_equal(ask->state, ASK_DONE);
+    }
+}
+
+static void silence_alone_costs_a_write_neither_handoffs_nor_room(void **state)
+{
+    (void)state;
+    asks.options.absent = set_of("34");
+    assert_int_equal(room_needed_bytes(&asks.options, 300), 300);
+    asks.options.connected = voters_all(N);
+    assert_int_equal(room_needed_bytes(&asks.options, 300), 100);
+    begin(HANDOFF_OF_WRITE, VALUE);
+    world.now_ns += 2 * SECOND;
+    acknowledge(set_of("012"));
+    assert_int_equal(holders_of(3).bits | holders_of(4).bits, 0);
+    assert_int_equal(wait_for(8 * SECOND).bits, set_of("012").bits);
+}
+
+static void among_busy_hosts_a_put_waits_a_second_for_a_member(void **state)
+{
+    (void)state;
+    begin(HANDOFF_OF_WRITE, VALUE);
+    ask->plan.are_hosts_busy = true;
+    acknowledge(set_of("0123"));
+    assert_int_equal(voters_count(wait_for(ASK_PATIENCE_NS)), HOLDER_COUNT);
 }
 
 static void a_put_waits_for_a_busy_member_and_only_a_move_waits_for_a_lost_one(void **state)
@@ -597,6 +666,10 @@ int main(void)
         PUT(all_members_in_time_or_a_quorum_for_an_empty_value_need_no_handoffs),
         PUT(a_member_is_late_after_the_longest_of_three_times_unless_the_deadline_is_near),
         PUT(only_a_write_sends_the_handoffs_for_absent_members_in_its_first_round),
+        PUT(lagging_members_get_early_handoffs_only_if_at_most_m_members_are_left_out),
+        PUT(a_write_waits_for_a_lagging_member_whose_handoffs_find_no_room),
+        PUT(silence_alone_costs_a_write_neither_handoffs_nor_room),
+        PUT(among_busy_hosts_a_put_waits_a_second_for_a_member),
         PUT(a_put_waits_for_a_busy_member_and_only_a_move_waits_for_a_lost_one),
         PUT(a_holder_that_is_busy_or_lost_or_late_is_replaced),
         PUT(a_holder_that_has_lost_the_entry_is_sent_its_own_fragment_again),

@@ -1,0 +1,119 @@
+/* Judges the members of each write with handoffs, and finds the ones that are usually late. */
+#include "client/engine/lateness.h"
+
+#include "client/dap/handoff.h"
+#include "client/engine/engine.h"
+
+enum {
+    /* A member is lagging if it was late in so many of its last writes. */
+    LAGGING_LATE_COUNT = 3,
+    LAGGING_WINDOW = 4,
+    /* Among busy hosts that happens by chance, so it takes twice the evidence. */
+    LAGGING_LATE_COUNT_BUSY = 6,
+    LAGGING_WINDOW_BUSY = 8,
+    /* A member is prompt again after so many timely writes. That limits the handoffs for rare stalls to a few percent.
+     */
+    PROMPT_TIMELY_COUNT = 256,
+    /* After so many writes without a verdict, one write waits for a lagging member again. */
+    UNSURE_COUNT_MAX = 16,
+};
+
+/* ---------------------------------------------------------------- verdicts */
+
+enum verdict { VERDICT_TIMELY, VERDICT_LATE };
+
+static void record(struct lateness *lateness, enum verdict verdict)
+{
+    lateness->history = lateness->history << 1 | (verdict == VERDICT_LATE);
+    if (verdict == VERDICT_LATE)
+        lateness->probation_count = PROMPT_TIMELY_COUNT;
+    else if (lateness->probation_count > 0)
+        lateness->probation_count--;
+    lateness->unsure_count = 0;
+    lateness->open_op = 0;
+}
+
+void lateness_note_put(struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    struct handoff_timing timing;
+    if (!handoff_time(&operation->ask, &timing))
+        return;
+    for (struct voters left = timing.judged; left.bits;) {
+        const unsigned member_index = voters_take_first(&left);
+        struct lateness *lateness = &client->peers[operation->view->peers[member_index]].lateness;
+        if (lateness->open_op && now_ns >= lateness->open_late_ns)
+            record(lateness, VERDICT_LATE);
+        const bool is_timely = voters_has(timing.timely, member_index);
+        const bool is_late = !is_timely && now_ns >= timing.late_ns;
+        if (is_late)
+            lateness->probation_count = PROMPT_TIMELY_COUNT;
+        /* One stall delays all writes that run at that time, so only one of them enters the history. */
+        if (lateness->open_op || timing.begun_ns < lateness->judged_ns)
+            continue;
+        lateness->judged_ns = now_ns;
+        if (is_timely || is_late) {
+            record(lateness, is_late ? VERDICT_LATE : VERDICT_TIMELY);
+        } else {
+            lateness->open_op = operation->id;
+            lateness->open_phase = operation->ask.phase;
+            lateness->open_late_ns = timing.late_ns;
+        }
+    }
+}
+
+void lateness_note_reply(struct lateness *lateness, const struct reply *reply, uint64_t now_ns)
+{
+    if (lateness->open_op == 0 || reply->op != lateness->open_op || reply->phase != lateness->open_phase ||
+        reply->status != REPLY_OK)
+        return;
+    if (now_ns < lateness->open_late_ns) {
+        record(lateness, VERDICT_TIMELY);
+        return;
+    }
+    /* A client reads replies only during a call, so this one may have arrived in time. */
+    lateness->open_op = 0;
+    if (++lateness->unsure_count < UNSURE_COUNT_MAX)
+        return;
+    /* Keep only so many verdicts that one more late write makes the member lagging again. */
+    lateness->history &= (UINT32_C(1) << (LAGGING_LATE_COUNT - 1)) - 1;
+    lateness->unsure_count = 0;
+}
+
+/* ---------------------------------------------------------------- advice */
+
+static unsigned late_count_of(const struct lateness *lateness, unsigned window)
+{
+    return (unsigned)__builtin_popcount(lateness->history & ((UINT32_C(1) << window) - 1));
+}
+
+/* Whether more members have been late recently than handoffs could replace. */
+static bool are_busy(const struct client *client, const struct view *view)
+{
+    struct voters prompt = {0};
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (client->peers[view->peers[i]].lateness.probation_count == 0)
+            voters_add(&prompt, i);
+    return !code_is_quorum(view->config.code, QUORUM_WRITE, prompt);
+}
+
+static bool is_lagging(const struct lateness *lateness, const struct ask *ask, unsigned member_index)
+{
+    /* Silence alone is no sign, because all hosts are silent for a while if they are busy. */
+    if (voters_has(ask->absent, member_index) && late_count_of(lateness, 1) == 1)
+        return true;
+    if (ask->plan.are_hosts_busy)
+        return late_count_of(lateness, LAGGING_WINDOW_BUSY) >= LAGGING_LATE_COUNT_BUSY;
+    return late_count_of(lateness, LAGGING_WINDOW) >= LAGGING_LATE_COUNT;
+}
+
+void lateness_advise(const struct client *client, struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    if (!ask->config || ask->kind != ASK_PUT_DATA || !code_hands_off(ask->config->code))
+        return;
+    const struct view *view = operation->view;
+    ask->plan.are_hosts_busy = are_busy(client, view);
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (is_lagging(&client->peers[view->peers[i]].lateness, ask, i))
+            voters_add(&ask->plan.lagging, i);
+}
