@@ -98,15 +98,22 @@ static enum address_scope scope_of_ipv6(const uint16_t groups[8])
     return low == 0 ? ADDRESS_UNSPECIFIED : ADDRESS_LOOPBACK;
 }
 
-/* RFC 6761: these names, and all below "localhost", are the machine itself. */
-static bool is_localhost(char *name)
+/* Neither the case of a name nor a dot at its end counts. Returns its length. */
+static size_t fold_name(char *name)
 {
-    static const char *const names[] = {"localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"};
     size_t bytes = strlen(name);
     if (bytes > 0 && name[bytes - 1] == '.')
         name[--bytes] = 0;
     for (size_t i = 0; i < bytes; i++)
         name[i] = (char)tolower((unsigned char)name[i]);
+    return bytes;
+}
+
+/* RFC 6761: these names, and all below "localhost", are the machine itself. */
+static bool is_localhost(char *name)
+{
+    static const char *const names[] = {"localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"};
+    const size_t bytes = fold_name(name);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(name, names[i]) == 0)
             return true;
@@ -138,6 +145,16 @@ enum address_scope address_scope(const char *address)
     if (strchr(host, ':') && parse_ipv6(host, ipv6))
         return scope_of_ipv6(ipv6);
     return is_localhost(host) ? ADDRESS_LOOPBACK : ADDRESS_ANYWHERE;
+}
+
+const char *address_machine(const char *address, char machine[ADDRESS_BYTES_MAX + 1])
+{
+    machine[0] = 0;
+    if (address[0] && address_scope(address) == ADDRESS_ANYWHERE) {
+        address_split(address, machine);
+        fold_name(machine);
+    }
+    return machine;
 }
 
 static const char *ipv4_problem(const char *host)

@@ -26,4 +26,10 @@ const char *address_split(const char *address, char host[ADDRESS_BYTES_MAX + 1])
 
 enum address_scope address_scope(const char *address);
 
+/**
+ * The machine of a host: the name in its address, in lower case. Returns `machine`. It is "" for a loopback address, or
+ * an empty one; such a host counts as a machine of its own.
+ */
+const char *address_machine(const char *address, char machine[ADDRESS_BYTES_MAX + 1]);
+
 #endif

@@ -1,7 +1,5 @@
 #include "core/cluster/map_pools.h"
 
-#include "core/cluster/quorum.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,28 +36,6 @@ unsigned map_pool_slot_count(const struct map_pool *pool, unsigned host)
     for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
         count += memchr(pool->shards[i].members, (int)host, pool->pool.code.n) != NULL;
     return count;
-}
-
-unsigned map_count_in_rack(const struct map *map, const uint8_t *members, unsigned member_count, unsigned host)
-{
-    const char *rack = map->hosts[host].rack;
-    unsigned count = 0;
-    for (unsigned i = 0; i < member_count; i++)
-        count += members[i] == host || (rack[0] && strcmp(map->hosts[members[i]].rack, rack) == 0);
-    return count;
-}
-
-const char *map_pool_fatal_rack(const struct map *map, const struct map_pool *pool)
-{
-    const unsigned n = pool->pool.code.n;
-    const unsigned tolerance = code_tolerance(pool->pool.code);
-    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
-        for (const uint8_t *member = pool->shards[i].members; member < pool->shards[i].members + n; member++) {
-            const unsigned count = map_count_in_rack(map, pool->shards[i].members, n, *member);
-            if (count > 1 && count > tolerance)
-                return map->hosts[*member].rack;
-        }
-    return NULL;
 }
 
 uint32_t map_rebuild_after_s(const struct map *map)

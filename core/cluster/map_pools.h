@@ -12,10 +12,6 @@ bool map_pool_may_use(const struct map *map, const struct map_pool *pool, unsign
 unsigned map_pool_host_count(const struct map *map, const struct map_pool *pool);
 /** How many of the pool's shards want the host as a member. */
 unsigned map_pool_slot_count(const struct map_pool *pool, unsigned host);
-/** How many of `members` are in the rack of the host. A host without a rack is a rack of its own. */
-unsigned map_count_in_rack(const struct map *map, const uint8_t *members, unsigned member_count, unsigned host);
-/** A rack with several members of some shard, more than the pool's code tolerates; NULL: there is none. */
-const char *map_pool_fatal_rack(const struct map *map, const struct map_pool *pool);
 
 /** How long a host may be down before its slots move to the others by themselves; 0: they never do. */
 uint32_t map_rebuild_after_s(const struct map *map);

@@ -1,6 +1,7 @@
 #include "reconfig/health/balance.h"
 
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 
 #include <stdio.h>
@@ -170,6 +171,7 @@ bool host_is_nearly_full(const struct host_asked *host)
 /* Where the slots of a lost host would go. Hosts are given by their positions in the map. */
 struct repair {
     const struct map *map;
+    struct domains racks;
     unsigned lost;
     const struct host_asked *up[HOST_COUNT_MAX]; /* NULL: the host has not answered */
     double taken_counts[HOST_COUNT_MAX];
@@ -183,8 +185,8 @@ static void share_slot(struct repair *repair, const struct map_pool *pool, const
     unsigned other_count = 0;
     unsigned rack_count_max = 0;
     for (unsigned i = 0; i < pool->pool.code.n; i++) {
-        rack_count_max =
-            (unsigned)u64_max(rack_count_max, map_count_in_rack(map, members, pool->pool.code.n, members[i]));
+        rack_count_max = (unsigned)u64_max(rack_count_max,
+                                           domains_count_with(&repair->racks, members, pool->pool.code.n, members[i]));
         others[other_count] = members[i];
         other_count += members[i] != repair->lost;
     }
@@ -195,7 +197,7 @@ static void share_slot(struct repair *repair, const struct map_pool *pool, const
         for (unsigned i = 0; i < map->host_count; i++) {
             const bool may_take = repair->up[i] && map_pool_may_use(map, pool, i) &&
                                   !memchr(members, (int)i, pool->pool.code.n) &&
-                                  map_count_in_rack(map, others, other_count, i) < rack_count_max;
+                                  domains_count_with(&repair->racks, others, other_count, i) < rack_count_max;
             weights[i] = may_take ? map->hosts[i].weight : 0;
             sum += weights[i];
         }
@@ -209,6 +211,7 @@ static void find_shortfall(struct repair *repair, struct capacity *capacity)
     const struct map *map = repair->map;
     const struct host_asked *lost = repair->up[repair->lost];
     unsigned slot_count = 0;
+    repair->racks = domains_of(map, DOMAIN_RACK);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         for (unsigned i = 0; map_pool_is_chosen(pool, NULL) && pool->shards && i < pool->pool.shard_count; i++)
             if (memchr(pool->shards[i].members, (int)repair->lost, pool->pool.code.n)) {

@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/suggest.h"
 #include "reconfig/placement/placement.h"
@@ -420,22 +421,22 @@ bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
 
 /* ---------------------------------------------------------------- placing */
 
-/* Whether the hosts of a pool, without the `absent` ones, allow a shard of this code that tolerates a lost rack. */
-static bool can_tolerate_racks(const struct map *map, const struct map_pool *pool, struct code code,
-                               const struct host_set *absent)
+static bool is_other_pool(const struct map_pool *pool)
 {
-    uint8_t members[MEMBER_COUNT_MAX];
-    unsigned count = 0;
-    for (unsigned i = 0; i < map->host_count && count < code.n; i++)
-        if (map_pool_may_use(map, pool, i) && !host_set_has(absent, i) &&
-            map_count_in_rack(map, members, count, i) < code_tolerance(code))
-            members[count++] = (uint8_t)i;
-    return count == code.n;
+    return pool->pool.shard_first != MAP_SHARD && pool->state != POOL_DELETING;
+}
+
+static bool some_pool_can_tolerate(const struct map *map, enum domain_kind kind)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (is_other_pool(pool) && domains_can_be_tolerated(map, kind, pool, pool->pool.code, &(struct host_set){0}))
+            return true;
+    return false;
 }
 
 /*
  * The map tolerates as many failures as any pool, as far as there are hosts. It does without further copies if they
- * would crowd into a rack whose loss a pool tolerates.
+ * would crowd into a rack or machine whose loss a pool tolerates.
  */
 static struct code own_code(const struct map *map, const struct map_pool *own, const struct host_set *absent)
 {
@@ -443,18 +444,17 @@ static struct code own_code(const struct map *map, const struct map_pool *own, c
     for (unsigned i = 0; i < map->host_count; i++)
         host_count += map->hosts[i].weight > 0 && !host_set_has(absent, i);
     unsigned needed_count = 1;
-    bool needs_racks = false;
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
-        if (pool == own || pool->state == POOL_DELETING)
-            continue;
-        needed_count = (unsigned)u64_max(needed_count, 2 * code_tolerance(pool->pool.code) + 1);
-        needs_racks = needs_racks || can_tolerate_racks(map, pool, pool->pool.code, &(struct host_set){0});
-    }
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (is_other_pool(pool))
+            needed_count = (unsigned)u64_max(needed_count, 2 * code_tolerance(pool->pool.code) + 1);
     const unsigned count_max =
         (unsigned)u64_min(u64_max(needed_count, OWN_COPY_COUNT_MIN), u64_min(host_count, MEMBER_COUNT_MAX));
-    for (unsigned count = count_max; needs_racks && count >= needed_count; count--)
-        if (can_tolerate_racks(map, own, code_plain(count, 1), absent))
-            return code_plain(count, 1);
+    for (enum domain_kind kind = DOMAIN_RACK; kind <= DOMAIN_MACHINE; kind++) {
+        const bool is_needed = some_pool_can_tolerate(map, kind);
+        for (unsigned count = count_max; is_needed && count >= needed_count; count--)
+            if (domains_can_be_tolerated(map, kind, own, code_plain(count, 1), absent))
+                return code_plain(count, 1);
+    }
     return code_plain(count_max > 0 ? count_max : 1, 1);
 }
 
@@ -477,15 +477,20 @@ bool map_can_be_stronger(const struct map *map, const struct host_set *down)
     const struct host_set absent = absent_hosts(map, own->pool.code.n, down);
     const struct code code = own_code(map, own, &absent);
     return code_tolerance(code) > code_tolerance(own->pool.code) ||
-           (map_pool_fatal_rack(map, own) && can_tolerate_racks(map, own, code, &absent));
+           (domains_fatal_rack(map, own) && domains_can_be_tolerated(map, DOMAIN_RACK, own, code, &absent));
 }
 
+/* Only an edit spreads the map over machines, so that an upgrade alone moves nothing. */
 static void choose_own_code(struct map_edit *edit, struct map_pool *own)
 {
-    const struct host_set absent = absent_hosts(edit->map, edit_of(edit, own)->member_count, &edit->down);
-    own->pool.code = own_code(edit->map, own, &absent);
-    edit_of(edit, own)->is_loose |=
-        own->pool.code.n != edit_of(edit, own)->member_count || map_can_be_stronger(edit->map, &edit->down);
+    const struct map *map = edit->map;
+    struct pool_edit *state = edit_of(edit, own);
+    const struct host_set absent = absent_hosts(map, state->member_count, &edit->down);
+    char machine[ADDRESS_BYTES_MAX + 1];
+    own->pool.code = own_code(map, own, &absent);
+    state->is_loose |= own->pool.code.n != state->member_count || map_can_be_stronger(map, &edit->down) ||
+                       (domains_fatal_machine(map, own, machine) &&
+                        domains_can_be_tolerated(map, DOMAIN_MACHINE, own, own->pool.code, &absent));
 }
 
 /* The members that a shard has, as far as they fit `n` places. Those beyond fill the gaps, since they have data. */
@@ -509,13 +514,16 @@ static bool place(struct map_edit *edit, struct map_pool *pool)
     const struct placement_rules rules = {pool->pool.shard_count, n, pool->pool.code.k, pool->pool.shard_first};
     const bool is_own = pool->pool.shard_first == MAP_SHARD;
     const struct host_set absent = is_own ? absent_hosts(map, old_count, &edit->down) : (struct host_set){0};
+    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
     struct placement_host hosts[HOST_COUNT_MAX];
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct map_host *host = &map->hosts[i];
         /* The map takes no room, so it need not follow the weights. */
         const uint32_t weight = is_own ? host->weight > 0 && !host_set_has(&absent, i) : host->weight;
-        hosts[i] = (struct placement_host){
-            .id = host->id, .weight = may_use(pool, i) ? weight : 0, .is_down = host_set_has(&edit->down, i)};
+        hosts[i] = (struct placement_host){.id = host->id,
+                                           .machine = machines.first[i] + 1,
+                                           .weight = may_use(pool, i) ? weight : 0,
+                                           .is_down = host_set_has(&edit->down, i)};
         memcpy(hosts[i].rack, host->rack, sizeof host->rack);
     }
     uint16_t *members = calloc((size_t)rules.shard_count * n, sizeof *members);

@@ -1,6 +1,7 @@
 #include "reconfig/placement/placement.h"
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/base/random.h"
 #include "core/register/key.h"
 
@@ -15,6 +16,7 @@ struct bin {
     uint64_t hash; /* of its id: bins are sorted by it, so that the order of the list does not matter */
     unsigned host; /* its index in the list */
     unsigned rack;
+    unsigned machine;
     bool is_down;
     uint64_t weight;
     uint64_t target; /* slots that it should have */
@@ -24,7 +26,7 @@ struct bin {
     uint64_t given;  /* how many of `wanted` it has received */
 };
 
-/* A recipient in apportion(): a rack, or a host within a rack. */
+/* A recipient in apportion(): a rack, a machine within a rack, or a host within a machine. */
 struct share {
     uint64_t hash;
     uint64_t weight;
@@ -35,16 +37,25 @@ struct share {
     bool is_full;  /* its share by weight is capped at `slots_max` */
 };
 
+/* The hosts of one machine in one rack. */
+struct machine_bins {
+    unsigned rack;
+    unsigned count;
+    struct share share;
+};
+
 struct placing {
     struct placement_rules rules;
     unsigned bin_count;
     struct bin *bins;
     unsigned rack_count;
-    unsigned *bin_counts;      /* of each rack */
-    unsigned rack_members_max; /* members of one shard in one rack */
-    uint16_t *members;         /* the bin index of each slot */
-    uint16_t *before;          /* `members` at the start */
-    uint64_t wanted;           /* of all bins */
+    unsigned machine_count;
+    struct machine_bins *machines;
+    unsigned rack_members_max;    /* members of one shard in one rack */
+    unsigned machine_members_max; /* and on one machine */
+    uint16_t *members;            /* the bin index of each slot */
+    uint16_t *before;             /* `members` at the start */
+    uint64_t wanted;              /* of all bins */
     uint64_t given;
 };
 
@@ -110,18 +121,26 @@ static void apportion(struct share *shares, unsigned share_count, uint64_t total
     }
 }
 
-/* Find the lowest limit of members in one rack that still allows a full shard: 1 if there are enough racks. */
-static void set_rack_limit(struct placing *placing)
+/* Whether the limits allow a full shard. `in_racks` is room for a count for each rack. */
+static bool has_enough_hosts(const struct placing *placing, unsigned *in_racks)
 {
-    for (unsigned most = 1; most <= placing->rules.member_count; most++) {
-        unsigned found = 0;
-        for (unsigned i = 0; i < placing->rack_count; i++)
-            found += placing->bin_counts[i] < most ? placing->bin_counts[i] : most;
-        placing->rack_members_max = most;
-        if (found >= placing->rules.member_count)
-            return;
-    }
-    CHECK(!"there are enough hosts");
+    unsigned found = 0;
+    memset(in_racks, 0, placing->rack_count * sizeof *in_racks);
+    for (unsigned i = 0; i < placing->machine_count; i++)
+        in_racks[placing->machines[i].rack] += u64_min(placing->machines[i].count, placing->machine_members_max);
+    for (unsigned i = 0; i < placing->rack_count; i++)
+        found += u64_min(in_racks[i], placing->rack_members_max);
+    return found >= placing->rules.member_count;
+}
+
+/* Find the lowest limit of members in one rack that still allows a full shard, and then that for one machine. */
+static void set_limits(struct placing *placing, unsigned *in_racks)
+{
+    placing->machine_members_max = placing->rules.member_count;
+    for (placing->rack_members_max = 1; !has_enough_hosts(placing, in_racks); placing->rack_members_max++)
+        CHECK(placing->rack_members_max < placing->rules.member_count);
+    for (placing->machine_members_max = 1; !has_enough_hosts(placing, in_racks);)
+        placing->machine_members_max++;
 }
 
 static uint64_t slots_max_of(const struct placing *placing, const struct bin *bin)
@@ -129,58 +148,81 @@ static uint64_t slots_max_of(const struct placing *placing, const struct bin *bi
     return bin->is_down ? bin->held : placing->rules.shard_count;
 }
 
-/* Returns whether the racks together can take all slots. */
-static bool limit_racks(const struct placing *placing, struct share *racks)
+/* Set `slots_max` of racks and machines. Returns whether the racks together can take all slots. */
+static bool limit_shares(struct placing *placing, struct share *racks)
 {
-    const uint64_t rack_slots_max = (uint64_t)placing->rules.shard_count * placing->rack_members_max;
+    const uint64_t shard_count = placing->rules.shard_count;
     uint64_t total = 0;
     for (unsigned i = 0; i < placing->rack_count; i++)
         racks[i].slots_max = 0;
+    for (unsigned i = 0; i < placing->machine_count; i++)
+        placing->machines[i].share.slots_max = 0;
     for (const struct bin *bin = placing->bins; bin < placing->bins + placing->bin_count; bin++)
-        racks[bin->rack].slots_max += slots_max_of(placing, bin);
+        placing->machines[bin->machine].share.slots_max += slots_max_of(placing, bin);
+    for (unsigned i = 0; i < placing->machine_count; i++) {
+        struct share *machine = &placing->machines[i].share;
+        machine->slots_max = u64_min(machine->slots_max, shard_count * placing->machine_members_max);
+        racks[placing->machines[i].rack].slots_max += machine->slots_max;
+    }
     for (unsigned i = 0; i < placing->rack_count; i++) {
-        if (racks[i].slots_max > rack_slots_max)
-            racks[i].slots_max = rack_slots_max;
+        racks[i].slots_max = u64_min(racks[i].slots_max, shard_count * placing->rack_members_max);
         total += racks[i].slots_max;
     }
-    return total >= (uint64_t)placing->rules.shard_count * placing->rules.member_count;
+    return total >= shard_count * placing->rules.member_count;
 }
 
-/* The target of each bin: slots are divided among racks, and those of a rack among its hosts. */
+static void add_to_share(struct share *share, const struct bin *bin)
+{
+    share->weight += bin->weight;
+    share->held += bin->held;
+    share->hash ^= bin->hash;
+}
+
+static void divide_among_machines(struct placing *placing, unsigned rack, uint64_t total, struct share *inside)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < placing->machine_count; i++)
+        if (placing->machines[i].rack == rack)
+            inside[count++] = placing->machines[i].share;
+    apportion(inside, count, total);
+    count = 0;
+    for (unsigned i = 0; i < placing->machine_count; i++)
+        if (placing->machines[i].rack == rack)
+            placing->machines[i].share.target = inside[count++].target;
+}
+
+static void divide_among_hosts(struct placing *placing, unsigned machine, struct share *inside)
+{
+    unsigned count = 0;
+    for (const struct bin *bin = placing->bins; bin < placing->bins + placing->bin_count; bin++)
+        if (bin->machine == machine)
+            inside[count++] = (struct share){
+                .hash = bin->hash, .weight = bin->weight, .slots_max = slots_max_of(placing, bin), .held = bin->held};
+    apportion(inside, count, placing->machines[machine].share.target);
+    count = 0;
+    for (unsigned i = 0; i < placing->bin_count; i++)
+        if (placing->bins[i].machine == machine)
+            placing->bins[i].target = inside[count++].target;
+}
+
+/* The target of each bin: slots are divided among racks, then among a rack's machines, then among a machine's hosts. */
 static void set_targets(struct placing *placing, struct share *shares)
 {
-    const uint64_t shard_count = placing->rules.shard_count;
-    for (unsigned i = 0; i < placing->bin_count; i++) {
-        const struct bin *bin = &placing->bins[i];
-        struct share *rack = &shares[bin->rack];
-        rack->weight += bin->weight;
-        rack->held += bin->held;
-        rack->hash ^= bin->hash;
+    for (const struct bin *bin = placing->bins; bin < placing->bins + placing->bin_count; bin++) {
+        add_to_share(&shares[bin->rack], bin);
+        add_to_share(&placing->machines[bin->machine].share, bin);
     }
-    if (!limit_racks(placing, shares)) {
+    if (!limit_shares(placing, shares)) {
         for (unsigned i = 0; i < placing->bin_count; i++)
             placing->bins[i].is_down = false;
-        (void)limit_racks(placing, shares);
+        (void)limit_shares(placing, shares);
     }
-    apportion(shares, placing->rack_count, shard_count * placing->rules.member_count);
-
+    apportion(shares, placing->rack_count, (uint64_t)placing->rules.shard_count * placing->rules.member_count);
     struct share *inside = shares + placing->rack_count;
-    for (unsigned rack = 0; rack < placing->rack_count; rack++) {
-        unsigned count = 0;
-        for (unsigned i = 0; i < placing->bin_count; i++) {
-            const struct bin *bin = &placing->bins[i];
-            if (bin->rack == rack)
-                inside[count++] = (struct share){.hash = bin->hash,
-                                                 .weight = bin->weight,
-                                                 .slots_max = slots_max_of(placing, bin),
-                                                 .held = bin->held};
-        }
-        apportion(inside, count, shares[rack].target);
-        count = 0;
-        for (unsigned i = 0; i < placing->bin_count; i++)
-            if (placing->bins[i].rack == rack)
-                placing->bins[i].target = inside[count++].target;
-    }
+    for (unsigned rack = 0; rack < placing->rack_count; rack++)
+        divide_among_machines(placing, rack, shares[rack].target, inside);
+    for (unsigned machine = 0; machine < placing->machine_count; machine++)
+        divide_among_hosts(placing, machine, inside);
     for (unsigned i = 0; i < placing->bin_count; i++) {
         struct bin *bin = &placing->bins[i];
         bin->wanted = bin->target > bin->held ? bin->target - bin->held : 0;
@@ -215,20 +257,22 @@ static void put_in(struct placing *placing, uint32_t shard, unsigned position, u
     *slot = (uint16_t)bin_index;
 }
 
-/* Whether a host can be added to a shard: it is not a member yet, and its rack is below the limit. */
+/* Whether a host can be added to a shard: it is not a member yet, and its rack and machine are below their limits. */
 static bool is_fit(const struct placing *placing, uint32_t shard, unsigned bin_index)
 {
     const uint16_t *members = slot_of(placing, shard, 0);
-    const unsigned rack = placing->bins[bin_index].rack;
+    const struct bin *bin = &placing->bins[bin_index];
     unsigned in_rack = 0;
+    unsigned on_machine = 0;
     for (unsigned i = 0; i < placing->rules.member_count; i++) {
         if (members[i] == PLACEMENT_NOBODY)
             continue;
         if (members[i] == bin_index)
             return false;
-        in_rack += placing->bins[members[i]].rack == rack;
+        in_rack += placing->bins[members[i]].rack == bin->rack;
+        on_machine += placing->bins[members[i]].machine == bin->machine;
     }
-    return in_rack < placing->rack_members_max;
+    return in_rack < placing->rack_members_max && on_machine < placing->machine_members_max;
 }
 
 /* Like is_fit(), but a former member may return only to its old position, where its fragment is still valid. */
@@ -337,7 +381,7 @@ static void fill_beyond_target(struct placing *placing, uint32_t shard, unsigned
         best = (int)i;
         best_excess = excess;
     }
-    CHECK(best >= 0); /* set_rack_limit() allows enough members in each rack. */
+    CHECK(best >= 0); /* set_limits() allows enough members. */
     put_in(placing, shard, position, (unsigned)best);
 }
 
@@ -436,7 +480,28 @@ static uint64_t hash_of(const struct host_id *id, uint32_t salt)
     return salt ? random_next(&(struct random_source){.state = hash + salt}) : hash;
 }
 
-/* The bins, one for each host that has a weight, sorted; the racks get numbers in that order. */
+static bool share_machine(const struct placement_host *a, const struct placement_host *b)
+{
+    return a->machine != 0 && a->machine == b->machine && strcmp(a->rack, b->rack) == 0;
+}
+
+static bool share_rack(const struct placement_host *a, const struct placement_host *b)
+{
+    return a->rack[0] ? strcmp(a->rack, b->rack) == 0 : share_machine(a, b);
+}
+
+/* The first bin before `bin` that shares a rack or machine with it; NULL: there is none. */
+static const struct bin *find_mate(const struct placing *placing, const struct placement_host *hosts,
+                                   const struct bin *bin,
+                                   bool (*share)(const struct placement_host *, const struct placement_host *))
+{
+    for (const struct bin *other = placing->bins; other < bin; other++)
+        if (share(&hosts[bin->host], &hosts[other->host]))
+            return other;
+    return NULL;
+}
+
+/* The bins, one for each host that has a weight, sorted; racks and machines get numbers in that order. */
 static void make_bins(struct placing *placing, const struct placement_host *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++)
@@ -448,12 +513,12 @@ static void make_bins(struct placing *placing, const struct placement_host *host
     qsort(placing->bins, placing->bin_count, sizeof *placing->bins, compare_bins);
     for (unsigned i = 0; i < placing->bin_count; i++) {
         struct bin *bin = &placing->bins[i];
-        const char *rack = hosts[bin->host].rack;
-        unsigned j = 0;
-        while (rack[0] && j < i && strcmp(hosts[placing->bins[j].host].rack, rack) != 0)
-            j++;
-        bin->rack = rack[0] && j < i ? placing->bins[j].rack : placing->rack_count++;
-        placing->bin_counts[bin->rack]++;
+        const struct bin *in_rack = find_mate(placing, hosts, bin, share_rack);
+        const struct bin *on_machine = find_mate(placing, hosts, bin, share_machine);
+        bin->rack = in_rack ? in_rack->rack : placing->rack_count++;
+        bin->machine = on_machine ? on_machine->machine : placing->machine_count++;
+        placing->machines[bin->machine].rack = bin->rack;
+        placing->machines[bin->machine].count++;
     }
 }
 
@@ -478,7 +543,7 @@ static void keep(struct placing *placing, unsigned host_count, const uint16_t *b
     }
 }
 
-/* The fullest member of a shard whose rack exceeds the limit; the last of equals. -1: no rack does. */
+/* The fullest member of a shard whose rack or machine exceeds its limit; the last of equals. -1: there is none. */
 static int most_crowded(struct placing *placing, uint32_t shard)
 {
     int found = -1;
@@ -499,8 +564,8 @@ static int most_crowded(struct placing *placing, uint32_t shard)
     return found;
 }
 
-/* The hosts of a rack must leave shards evenly, because none of them may come back at another position. */
-static void thin_racks(struct placing *placing)
+/* Crowded hosts must leave shards evenly, because none of them may come back at another position. */
+static void thin_crowds(struct placing *placing)
 {
     for (uint32_t shard = 0; shard < placing->rules.shard_count; shard++)
         for (int position; (position = most_crowded(placing, shard)) >= 0;)
@@ -534,10 +599,12 @@ enum areg_error placement_settle(const struct placement_host *hosts, unsigned ho
     const size_t slot_count = (size_t)rules->shard_count * rules->member_count;
     placing.before = calloc(slot_count + 1, sizeof *placing.before);
     uint16_t *bin_of_host = calloc(host_count, sizeof *bin_of_host);
-    placing.bin_counts = calloc(host_count, sizeof *placing.bin_counts);
-    struct share *shares = calloc((size_t)host_count * 2, sizeof *shares); /* all racks, then one rack's hosts */
+    placing.machines = calloc(host_count, sizeof *placing.machines);
+    unsigned *in_racks = calloc(host_count, sizeof *in_racks);
+    struct share *shares = calloc((size_t)host_count * 2, sizeof *shares); /* all racks, then those inside one */
     struct offer *offers = calloc((size_t)rules->shard_count + 1, sizeof *offers);
-    const bool has_memory = placing.bins && placing.bin_counts && placing.before && bin_of_host && shares && offers;
+    const bool has_memory =
+        placing.bins && placing.machines && in_racks && placing.before && bin_of_host && shares && offers;
     if (has_memory) {
         make_bins(&placing, hosts, host_count);
         for (unsigned i = 0; i < host_count; i++)
@@ -545,8 +612,8 @@ enum areg_error placement_settle(const struct placement_host *hosts, unsigned ho
         for (unsigned i = 0; i < placing.bin_count; i++)
             bin_of_host[placing.bins[i].host] = (uint16_t)i;
         keep(&placing, host_count, bin_of_host);
-        set_rack_limit(&placing);
-        thin_racks(&placing);
+        set_limits(&placing, in_racks);
+        thin_crowds(&placing);
         set_targets(&placing, shares);
         fill_vacant(&placing);
         move_surplus(&placing, offers);
@@ -555,7 +622,8 @@ enum areg_error placement_settle(const struct placement_host *hosts, unsigned ho
     }
     free(placing.bins);
     free(bin_of_host);
-    free(placing.bin_counts);
+    free(placing.machines);
+    free(in_racks);
     free(placing.before);
     free(shares);
     free(offers);

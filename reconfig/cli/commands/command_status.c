@@ -1,5 +1,6 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
 #include "core/cli/table.h"
+#include "core/cluster/address.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
@@ -17,6 +18,7 @@
 #include "reconfig/cli/print/tombstone_text.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/findings.h"
+#include "reconfig/health/machines.h"
 #include "reconfig/run/status/cluster_status.h"
 #include "reconfig/run/status/stop_check.h"
 
@@ -255,6 +257,7 @@ static void print_host_json(struct json_writer *json, const struct cluster_view 
     const struct host_findings findings = findings_of_host(view, host);
     const struct map_host *mapped = view_find_in_map(view, host);
     const struct host_slots slots = host_slots_of(view, host);
+    char machine[ADDRESS_BYTES_MAX + 1];
     json_begin_object(json, NULL);
     json_string(json, "id", host->id.text);
     json_string(json, "address", host->address);
@@ -263,6 +266,7 @@ static void print_host_json(struct json_writer *json, const struct cluster_view 
     print_facts_json(json, view, host, &findings);
     json_bool(json, "nearly_full", host_is_nearly_full(host));
     json_string(json, "rack", mapped ? mapped->rack : "");
+    json_string(json, "machine", address_machine(host->address, machine));
     json_uint(json, "slots", slots.count);
     json_uint(json, "wanted_slots", slots.wanted_count);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
@@ -289,6 +293,7 @@ static void print_shard_json(struct json_writer *json, const char *name, const s
     json_bool(json, "can_write", health.write_spare_count >= 0);
     json_int(json, "read_tolerance", health.read_spare_count);
     json_int(json, "write_tolerance", health.write_spare_count);
+    json_int(json, "machine_tolerance", machine_health_of_shard(shard, &health).spare_count);
     json_string(json, "change", change_state_name(health.change));
     json_bool(json, "has_lost_values", health.has_lost_values);
     print_members_json(json, "lacking", &shard->current, health.current.lacking);
@@ -428,13 +433,17 @@ static void print_consent(const struct call *call, const struct stop_check *chec
 static enum exit_code run_ok_to_stop(struct call *call)
 {
     enum exit_code code;
-    struct host_id ids[CHANGE_WORD_COUNT_MAX];
     struct stop_check check = {0};
-    if (!call_parse(call, NULL, &code))
+    const struct flag flags[] = {
+        {"machine", 0, FLAG_TEXT, &check.machine, "NAME", "all hosts with this name in their address", 0, 0}, {0}};
+    if (!call_parse(call, flags, &code))
         return code;
-    code = admin_parse_hosts(call->own, ids);
+    if (call->word_count == 0 && !check.machine)
+        return call_fail_usage(call, "give a host, or --machine");
+    check.id_count = call->word_count;
+    code = admin_parse_hosts(call->own, check.ids);
     if (!code)
-        code = stop_check_take(call->own, ids, call->word_count, &check);
+        code = stop_check_take(call->own, &check);
     if (!code && check.shortage)
         code = print_refusal(call, &check);
     else if (!code)
@@ -445,15 +454,15 @@ static enum exit_code run_ok_to_stop(struct call *call)
 
 const struct command command_ok_to_stop = {
     .name = "ok-to-stop",
-    .synopsis = "ok-to-stop [FLAG...] HOST...",
+    .synopsis = "ok-to-stop [FLAG...] HOST... | --machine NAME",
     .summary = "check whether hosts may be stopped for a while",
     .text = "Check whether every shard can still read and write while these hosts are stopped, besides those that are\n"
             "down, fenced, full or cut off from others, and whether every value keeps enough fragments. Values that\n"
             "are lost already do not count. A host that is full or lacks fragments may stop while a quorum remains.\n"
             "A member whose files were deleted or replaced may never stop: that would lose its data.\n\n"
-            "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
-    .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
-    .word_count_min = 1,
+            "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 no such member or machine.",
+    .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n"
+                "  areg-reconfig ok-to-stop --machine 10.0.0.2 && ssh 10.0.0.2 reboot\n",
     .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_ok_to_stop,

@@ -1,5 +1,6 @@
 #include "reconfig/cli/print/pool_text.h"
 
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
@@ -9,6 +10,7 @@
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/tombstone_text.h"
 #include "reconfig/health/balance.h"
+#include "reconfig/health/machines.h"
 #include "reconfig/health/summary.h"
 
 #include <inttypes.h>
@@ -172,9 +174,14 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
         fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", spare_count);
-    const char *rack = map_pool_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
+    const char *rack = domains_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
+    const struct machine_health machines = machine_health_of_pool(view, first);
+    if (machines.is_shared && machines.spare_count > 0)
+        fprintf(to, ", or of %d machine%s", machines.spare_count, plural((unsigned)machines.spare_count));
     if (spare_count > 0 && rack)
         fprintf(to, ", but not of rack %s", rack);
+    else if (spare_count > 0 && machines.spare_count == 0)
+        fputs(", but not of a whole machine", to);
     if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
         fprintf(to, "; %s shards: %u", word, summary->health_counts[HEALTH_STOPPED]);
     fputc('\n', to);
@@ -255,6 +262,42 @@ static void print_pool_and_shards(FILE *to, const struct next_step *next, const 
         fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
 }
 
+/* Any edit also spreads the map's own pool. */
+static void print_spreading(FILE *to, const struct map *map, const struct map_pool *pool)
+{
+    const struct host_set none = {0};
+    const struct map_pool *edited = pool->pool.shard_first == MAP_SHARD ? map->pools : pool;
+    struct map_pool on_all = *pool;
+    on_all.is_on_all = true;
+    const bool has_enough = pool->shards && domains_can_be_tolerated(map, DOMAIN_MACHINE, pool, pool->pool.code, &none);
+    if (!has_enough && !domains_can_be_tolerated(map, DOMAIN_MACHINE, &on_all, pool->pool.code, &none)) {
+        fputs("that takes more machines, or a code that tolerates more failures\n", to);
+        return;
+    }
+    fprintf(to, "to spread it, run: areg-reconfig pool set %s --on", edited->pool.name);
+    unsigned count = 0;
+    for (unsigned i = 0; has_enough && !edited->is_on_all && i < map->host_count; i++)
+        if (host_set_has(&edited->on, i) && !map->hosts[i].is_leaving)
+            fprintf(to, "%s%s", count++ ? "," : " ", map->hosts[i].id.text);
+    fputs(count > 0 ? "\n" : " all\n", to);
+}
+
+static void print_fatal_machine(FILE *to, const struct cluster_view *view, const struct shard *first)
+{
+    const struct map *map = view->shards.map;
+    const struct map_pool *pool = map_pool_of_shard(map, first->shard);
+    const struct machine_health machines = machine_health_of_pool(view, first);
+    char wanted[ADDRESS_BYTES_MAX + 1];
+    if (!machines.fatal[0])
+        return;
+    fprintf(to, "  warning: the loss of machine %s would stop %s%s; ", machines.fatal,
+            first->shard == MAP_SHARD ? "the map" : "pool ", first->shard == MAP_SHARD ? "" : pool->pool.name);
+    if (pool->shards && !domains_fatal_machine(map, pool, wanted))
+        fputs("that ends with the rebalancing\n", to);
+    else
+        print_spreading(to, map, pool);
+}
+
 /* Any host may be the one that has to do it. */
 static void print_growth(FILE *to, const struct cluster_view *view)
 {
@@ -275,12 +318,15 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
     const struct shards *shards = &next->view->shards;
     const struct shard *own = shards_find(shards, MAP_SHARD);
     for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
-        if (first->is_selected && first != own)
+        if (first->is_selected && first != own) {
             print_pool_and_shards(to, next, first, is_verbose);
+            print_fatal_machine(to, next->view, first);
+        }
     if (!own || !own->is_selected)
         return;
     print_unready_pools(to, shards->map);
     print_pool_and_shards(to, next, own, is_verbose);
+    print_fatal_machine(to, next->view, own);
     const struct pool *stronger = shards_find_stronger_than_map(shards);
     if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code)) {
         fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
@@ -361,6 +407,7 @@ static void print_pool_json(struct json_writer *json, const struct cluster_view 
     json_string(json, "health", health_json_name(summary.health));
     json_int(json, "read_tolerance", summary.read_spare_count);
     json_int(json, "write_tolerance", summary.write_spare_count);
+    json_int(json, "machine_tolerance", machine_health_of_pool(view, first).spare_count);
     json_bool(json, "transactional", pool.kind >= POOL_TRANSACTIONAL);
     tombstones_print_json(json, "tombstones", view, first);
     json_bool(json, "objects", pool.kind == POOL_OBJECTS);

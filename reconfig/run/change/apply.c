@@ -245,7 +245,7 @@ enum exit_code apply_code(struct admin *admin, struct shards *shards, struct cod
                             .pool_name = admin->pool_name,
                             .is_apply = true,
                             .is_once = true,
-                            .keeps_racks = true,
+                            .keeps_domains = true,
                             .make = make_recode,
                             .arg = &recode};
         return edit_run(&edit);

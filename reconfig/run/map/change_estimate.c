@@ -1,6 +1,7 @@
 #include "reconfig/run/map/change_estimate.h"
 
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/units.h"
 #include "reconfig/health/balance.h"
@@ -194,9 +195,13 @@ static void check_quorums(const struct change_estimate *estimate, const struct c
 static void advise_on_racks(struct change_estimate *estimate, const struct map_pool *pool)
 {
     const struct map *map = estimate->after;
-    const char *rack = map_pool_fatal_rack(map, pool);
+    const char *rack = domains_fatal_rack(map, pool);
+    char machine[ADDRESS_BYTES_MAX + 1];
     double weight_sum = 0;
-    if (rack)
+    if (domains_fatal_machine(map, pool, machine))
+        note(estimate, "pool %s does not tolerate the loss of machine %s; for a remedy, see: areg-reconfig status",
+             pool->pool.name, machine);
+    else if (rack)
         note(estimate, "pool %s does not tolerate the loss of rack %s; that takes more racks, or another code",
              pool->pool.name, rack);
     for (unsigned i = 0; i < map->host_count; i++)
@@ -208,7 +213,7 @@ static void advise_on_racks(struct change_estimate *estimate, const struct map_p
             share > pool->pool.shard_count || count + 2 > 0.8 * share)
             continue;
         note(estimate,
-             "pool %s gives %s only %u slot%s instead of %.0f, because rack %s is too large; a host without a rack "
+             "pool %s gives %s only %u slot%s instead of %.0f, because rack %s is too large; a machine without a rack "
              "counts as a rack",
              pool->pool.name, map->hosts[i].id.text, count, count == 1 ? "" : "s", share, map->hosts[i].rack);
         return;

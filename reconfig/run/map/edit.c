@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/cluster/address.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/findings.h"
@@ -184,13 +185,12 @@ static enum exit_code check_pool(struct edit *edit)
     return EXIT_CODE_OK;
 }
 
-static void check_racks(struct edit *edit)
+static void check_domains(struct edit *edit)
 {
-    const char *rack = map_pool_fatal_rack(edit->made.map, map_pool_named(edit->made.map, edit->pool_name));
-    if (rack && !map_pool_fatal_rack(edit->base, map_pool_named(edit->base, edit->pool_name)))
-        problems_add(&edit->problems, EXIT_CODE_REFUSED,
-                     "pool %s would stop tolerating the loss of rack %s: raise --tolerate, or lower --hosts",
-                     edit->pool_name, rack);
+    char why[DOMAINS_WHY_BYTES];
+    const struct map *map = edit->made.map;
+    if (domains_become_fatal(edit->base, map, map_pool_named(map, edit->pool_name), why))
+        problems_add(&edit->problems, EXIT_CODE_REFUSED, "%s: raise --tolerate, or lower --hosts", why);
 }
 
 static enum exit_code prepare(struct edit *edit)
@@ -212,8 +212,8 @@ static enum exit_code prepare(struct edit *edit)
         admin_warn(admin, "some shards are unavailable, and may need a rescue; see: areg-reconfig status");
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
-    if (!code && edit->keeps_racks)
-        check_racks(edit);
+    if (!code && edit->keeps_domains)
+        check_domains(edit);
     if (!code && shards_await_leap(&edit->view.shards)) /* The edit's later time would hide that. */
         problems_add(&edit->problems, EXIT_CODE_CONFLICT, "%s", UNFINISHED_RESCUE_ADVICE);
     if (!code && edit->base->serial == 0)

@@ -17,7 +17,7 @@ struct edit {
     bool is_apply;         /* it has the checks, the exit codes and the JSON of apply */
     bool needs_effect;     /* an edit that changes nothing is refused */
     bool is_once;          /* an edit by another admin is a conflict; otherwise the edit is made anew */
-    bool keeps_racks;      /* it is refused if the pool `pool_name` would stop tolerating the loss of a rack */
+    bool keeps_domains;    /* it is refused if the pool `pool_name` would stop tolerating a lost rack or machine */
     const char *pool_name; /* the one pool that it changes; NULL: any */
     /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);

@@ -1,8 +1,11 @@
 #include "reconfig/run/status/stop_check.h"
 
+#include "core/cluster/address.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/health/settle.h"
 #include "reconfig/run/checks.h"
+
+#include <string.h>
 
 /* The judgement assumes that all lacking members lack the same value. */
 static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
@@ -41,21 +44,43 @@ static void judge(struct stop_check *check, const struct host_id *ids, unsigned 
     }
 }
 
-enum exit_code stop_check_take(struct admin *admin, const struct host_id *ids, unsigned id_count,
-                               struct stop_check *check)
+static enum exit_code add_hosts_of_machine(const struct admin *admin, struct stop_check *check)
 {
-    *check = (struct stop_check){0};
+    const struct cluster_view *view = &check->view;
+    char machine[ADDRESS_BYTES_MAX + 1];
+    bool is_found = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!address_machine(host->address, machine)[0] || strcmp(machine, check->machine) != 0)
+            continue;
+        unsigned i = 0;
+        while (i < check->id_count && !host_id_equal(&check->ids[i], &host->id))
+            i++;
+        check->ids[i] = host->id;
+        check->id_count += i == check->id_count;
+        is_found = true;
+    }
+    return is_found ? EXIT_CODE_OK
+                    : admin_fail_with(admin, EXIT_CODE_NOT_FOUND,
+                                      "no member is on machine \"%s\"; give the name in its hosts' addresses, in "
+                                      "lower case. A loopback address has no machine",
+                                      check->machine);
+}
+
+enum exit_code stop_check_take(struct admin *admin, struct stop_check *check)
+{
     enum exit_code code = admin_take_view(admin, VIEW_MEMBERS, &check->view);
     if (!code)
         code = shards_check_access(admin, &check->view.shards);
     if (!code)
-        code = view_check_members(admin, &check->view, ids, id_count);
+        code = view_check_members(admin, &check->view, check->ids, check->id_count);
+    if (!code && check->machine)
+        code = add_hosts_of_machine(admin, check);
     if (code)
         return code;
     settle_view(admin->inquiry, &check->view);
-    judge(check, ids, id_count);
+    judge(check, check->ids, check->id_count);
     if (!check->shortage)
-        warn_of_doubts(admin, &check->view, ids, id_count);
+        warn_of_doubts(admin, &check->view, check->ids, check->id_count);
     else if (!check->shard->has_current)
         code = admin_fail_with(admin, EXIT_CODE_UNAVAILABLE, "%s: %s", shard_name(check->shard).text,
                                check->shard->detail);

@@ -3,9 +3,14 @@
 #define RECONFIG_RUN_STATUS_STOP_CHECK_H
 
 #include "reconfig/health/health.h"
+#include "reconfig/plan/change.h"
 #include "reconfig/run/admin.h"
 
 struct stop_check {
+    struct host_id ids[DEALER_COUNT_MAX + CHANGE_WORD_COUNT_MAX]; /* set by the caller: the hosts to stop */
+    unsigned id_count;
+    const char *machine; /* set by the caller: also stop all its hosts; NULL: none */
+
     struct cluster_view view;
     enum shortage shortage;           /* none: the hosts may stop */
     const struct shard *shard;        /* with a shortage: the first shard that cannot spare them */
@@ -14,7 +19,6 @@ struct stop_check {
 };
 
 /** A shortage is a result, not a failure. Call view_drop() in any case. */
-enum exit_code stop_check_take(struct admin *admin, const struct host_id *ids, unsigned id_count,
-                               struct stop_check *check) MUST_USE;
+enum exit_code stop_check_take(struct admin *admin, struct stop_check *check) MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
  * planted bug.
  */
 #include "calm.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/grant_limits.h"
 #include "core/cluster/map_pools.h"
 #include "reconfig/run/status/cluster_status.h"
@@ -675,7 +676,7 @@ static void the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later(void **st
         }
         assert_map(&play, 5, HEALTH_GOOD);
         map = play.sim->maps.latest;
-        assert_null(map_pool_fatal_rack(map, map_pool_of_shard(map, MAP_SHARD)));
+        assert_null(domains_fatal_rack(map, map_pool_of_shard(map, MAP_SHARD)));
         calm_fini(&play.calm);
     }
 }

@@ -411,6 +411,86 @@ static void what_can_not_be_is_refused_and_nothing_changes(void **state)
     free(field);
 }
 
+/* ---------------------------------------------------------------- machines */
+
+static void add_machine(struct field *field, uint16_t machine, unsigned rack, unsigned disk_count)
+{
+    for (unsigned i = 0; i < disk_count; i++) {
+        add_host(field, field->host_count + 1, rack, 100);
+        field->hosts[field->host_count - 1].machine = machine;
+    }
+}
+
+/* The most members of a shard in one rack, times 100, plus the most on one machine. */
+static unsigned crowding_of(const struct field *field, const uint16_t *members)
+{
+    unsigned in_rack_max = 0;
+    unsigned on_machine_max = 0;
+    for (unsigned i = 0; i < field->rules.member_count; i++) {
+        unsigned on_machine = 0;
+        for (unsigned j = 0; j < field->rules.member_count; j++)
+            on_machine += field->hosts[members[i]].machine == field->hosts[members[j]].machine;
+        const unsigned in_rack = field->hosts[members[i]].rack[0] ? in_same_rack(field, members, i) : on_machine;
+        in_rack_max = in_rack > in_rack_max ? in_rack : in_rack_max;
+        on_machine_max = on_machine > on_machine_max ? on_machine : on_machine_max;
+    }
+    return 100 * in_rack_max + on_machine_max;
+}
+
+/* Place the shards, and compare each with all sets of members. */
+static void settle_as_well_as_possible(struct field *field)
+{
+    unsigned least = UINT16_MAX;
+    for (unsigned set = 0; set < 1u << field->host_count; set++) {
+        uint16_t members[16];
+        unsigned count = 0;
+        for (uint16_t i = 0; i < field->host_count; i++)
+            if (set >> i & 1 && field->hosts[i].weight > 0)
+                members[count++] = i;
+        if (count == field->rules.member_count && crowding_of(field, members) < least)
+            least = crowding_of(field, members);
+    }
+    assert_int_equal(placement_settle(field->hosts, field->host_count, &field->rules, field->members), AREG_OK);
+    for (size_t shard = 0; shard < field->rules.shard_count; shard++)
+        assert_int_equal(crowding_of(field, &field->members[shard * field->rules.member_count]), least);
+}
+
+/* Three machines with 1 to 3 disks each, in two racks or in none; then each disk is lost, and comes back. */
+static void no_choice_of_members_spreads_better_over_racks_and_then_machines(void **state)
+{
+    (void)state;
+    for (unsigned variant = 0; variant < 9 * 9 * 9; variant++)
+        for (unsigned n = 2; n <= 6; n++) {
+            struct field *field = field_of(5, n, 1);
+            for (unsigned machine = 1, digits = variant; machine <= 3; machine++, digits /= 9)
+                add_machine(field, (uint16_t)machine, digits % 3, 1 + digits % 9 / 3);
+            for (unsigned i = 0; i < field->host_count && n < field->host_count; i++) {
+                field->hosts[i].weight = 0;
+                settle_as_well_as_possible(field);
+                field->hosts[i].weight = 100;
+                settle_as_well_as_possible(field);
+            }
+            free(field);
+        }
+}
+
+static void the_slots_of_a_lost_disk_stay_on_its_machine_if_the_others_have_their_two_members(void **state)
+{
+    (void)state;
+    for (unsigned rack = 0; rack <= 1; rack++) {
+        struct field *field = field_of(64, 6, 4);
+        for (uint16_t machine = 1; machine <= 3; machine++)
+            add_machine(field, machine, rack, 4);
+        settle(field);
+        assert_shares_within(field, 1);
+        field->hosts[0].weight = 0;
+        assert_int_equal(settle(field), 32);
+        for (unsigned i = 1; i < field->host_count; i++)
+            assert_in_range(held_by(field, i, 6), i < 4 ? 42 : 32, i < 4 ? 43 : 32);
+        free(field);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -429,6 +509,8 @@ int main(void)
         cmocka_unit_test(a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks),
         cmocka_unit_test(a_life_of_changes_leaves_no_mark),
         cmocka_unit_test(what_can_not_be_is_refused_and_nothing_changes),
+        cmocka_unit_test(no_choice_of_members_spreads_better_over_racks_and_then_machines),
+        cmocka_unit_test(the_slots_of_a_lost_disk_stay_on_its_machine_if_the_others_have_their_two_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

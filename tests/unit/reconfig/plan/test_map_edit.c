@@ -1,6 +1,7 @@
 /* Edits of the map: how little moves, what it costs, and what is refused. */
 #include "reconfig/placement/map_edit.h"
 
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "reconfig/plan/plan.h"
 #include "tests/unit/seed.h"
@@ -58,7 +59,7 @@ static struct map_host host_of(unsigned number, unsigned rack)
 {
     struct map_host host = {.weight = 100, .incarnation = number};
     snprintf(host.id.text, sizeof host.id.text, "s%u", number);
-    snprintf(host.address, sizeof host.address, "tcp://10.0.0.1:%u", number);
+    snprintf(host.address, sizeof host.address, "tcp://h%u:7600", number);
     if (rack)
         snprintf(host.rack, sizeof host.rack, "r%u", rack);
     return host;
@@ -250,9 +251,9 @@ static void a_host_that_lost_its_disk_is_rebuilt_also_in_a_c0_without_incarnatio
 static void new_addresses_renew_the_shards_and_move_no_slot(void **state)
 {
     struct bench *bench = *state;
-    assert_refused(bench, map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://10.0.0.1:2"), "both be at");
-    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://10.0.0.1:2"));
-    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s2"}, "tcp://10.0.0.1:1"));
+    assert_refused(bench, map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://h2:7600"), "both be at");
+    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://h2:7600"));
+    assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s2"}, "tcp://h1:7600"));
     commit(bench);
     assert_int_equal(bench->cost.shard_count, 64);
     assert_int_equal(bench->cost.slot_count, 0);
@@ -399,6 +400,41 @@ static void any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight(void 
     }
 }
 
+/* As release 0.3.0 has left it: s1 to s3 are on one machine, and each is in every shard. */
+static void a_crowded_machine_is_left_alone_until_an_edit(void **state)
+{
+    struct bench *bench = *state;
+    char machine[ADDRESS_BYTES_MAX + 1];
+    char why[DOMAINS_WHY_BYTES];
+    for (unsigned i = 0; i < 3; i++)
+        snprintf(bench->map->hosts[i].address, sizeof bench->map->hosts[i].address, "tcp://big:%u", 7600 + i);
+    assert_string_equal(domains_fatal_machine(bench->map, map_pool_of_shard(bench->map, MAP_SHARD), machine), "big");
+    assert_false(map_can_be_stronger(bench->map, &(struct host_set){0}));
+
+    restart(bench);
+    add(bench, 6, 7, 0);
+    commit(bench);
+    for (unsigned i = 0; i < bench->map->pool_count; i++)
+        assert_null(domains_fatal_machine(bench->map, &bench->map->pools[i], machine));
+
+    assert_true(remove_host(bench, 7) && map_edit_finish(&bench->edit));
+    assert_true(domains_become_fatal(bench->map, bench->edit.map, bench->edit.map->pools, why));
+    assert_string_equal(why, "pool default would stop tolerating the loss of machine big");
+}
+
+static void the_map_does_without_copies_that_would_crowd_onto_a_machine(void **state)
+{
+    struct bench *bench = *state;
+    for (unsigned i = 0; i < 3; i++) {
+        char address[ADDRESS_BYTES_MAX];
+        snprintf(address, sizeof address, "tcp://big:%u", 7600 + i);
+        assert_true(map_edit_move_host(&bench->edit, &bench->map->hosts[i].id, address));
+    }
+    assert_true(map_edit_set_code(&bench->edit, "default", code_plain(3, 1)));
+    commit(bench);
+    assert_int_equal(own_count(bench), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -418,6 +454,8 @@ int main(void)
         TEST(an_incomplete_pool_that_blocks_a_removal_is_to_be_deleted),
         TEST(refusals_name_a_way_forward),
         TEST(any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight),
+        TEST(a_crowded_machine_is_left_alone_until_an_edit),
+        TEST(the_map_does_without_copies_that_would_crowd_onto_a_machine),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

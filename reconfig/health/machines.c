@@ -1,0 +1,72 @@
+#include "reconfig/health/machines.h"
+
+#include "core/cluster/address.h"
+
+#include <string.h>
+
+/* The members of one machine are in the set of the first of them. */
+static void group_members(const struct config *config, struct voters machines[MEMBER_COUNT_MAX],
+                          struct machine_health *health)
+{
+    char names[MEMBER_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const char *name = address_machine(config->members[i].address, names[i]);
+        unsigned first = name[0] ? 0 : i;
+        while (strcmp(names[first], name) != 0)
+            first++;
+        voters_add(&machines[first], i);
+        health->is_shared |= first < i;
+        if (first < i && voters_count(machines[first]) > code_tolerance(config->code) && !health->fatal[0])
+            memcpy(health->fatal, name, sizeof health->fatal);
+    }
+}
+
+/* In the worst case, the machines fail that have the most members up. */
+static void count_config(struct machine_health *health, const struct config *config, struct voters up,
+                         int host_spare_count)
+{
+    struct voters machines[MEMBER_COUNT_MAX] = {0};
+    group_members(config, machines, health);
+    int spare_count = -1;
+    for (; host_spare_count >= 0 && up.bits; spare_count++) {
+        struct voters largest = {0};
+        for (unsigned i = 0; i < config->member_count; i++)
+            if (voters_count(voters_common(machines[i], up)) > voters_count(largest))
+                largest = voters_common(machines[i], up);
+        up = voters_minus(up, largest);
+        host_spare_count -= (int)voters_count(largest);
+    }
+    if (spare_count < health->spare_count)
+        health->spare_count = spare_count;
+}
+
+static void count_shard(struct machine_health *health, const struct shard *shard, const struct shard_health *hosts)
+{
+    const int host_spare_count =
+        hosts->read_spare_count < hosts->write_spare_count ? hosts->read_spare_count : hosts->write_spare_count;
+    if (!shard->has_current) {
+        health->spare_count = -1;
+        return;
+    }
+    count_config(health, &shard->current, hosts->current.up, host_spare_count);
+    if (shard->has_pending)
+        count_config(health, &shard->pending, hosts->pending.up, host_spare_count);
+}
+
+struct machine_health machine_health_of_shard(const struct shard *shard, const struct shard_health *health)
+{
+    struct machine_health machines = {.spare_count = MEMBER_COUNT_MAX};
+    count_shard(&machines, shard, health);
+    return machines;
+}
+
+struct machine_health machine_health_of_pool(const struct cluster_view *view, const struct shard *first)
+{
+    const struct shard *const end = view->shards.at + view->shards.count;
+    struct machine_health machines = {.spare_count = MEMBER_COUNT_MAX};
+    for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++) {
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        count_shard(&machines, shard, &health);
+    }
+    return machines;
+}
