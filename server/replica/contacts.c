@@ -1,5 +1,7 @@
 #include "server/replica/contacts.h"
 
+#include "core/cluster/address.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -33,9 +35,25 @@ static uint16_t want(struct contacts *contacts, const struct host_id *id, const 
     return (uint16_t)free_index;
 }
 
+static struct voters find_neighbours(const struct config *config, const struct host_id *self)
+{
+    const int own = config_member_index(config, self);
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    struct voters neighbours = {0};
+    if (own < 0 || !address_machine(config->members[own].address, machines[0])[0])
+        return neighbours;
+    for (unsigned i = 0; i < config->member_count; i++)
+        if (strcmp(address_machine(config->members[i].address, machines[1]), machines[0]) == 0)
+            voters_add(&neighbours, i);
+    return neighbours;
+}
+
 void contacts_add_config(struct contacts *contacts, const struct config *config, struct contact_group *group)
 {
-    *group = (struct contact_group){.id = config->id, .member_count = config->member_count, .code = config->code};
+    *group = (struct contact_group){.id = config->id,
+                                    .member_count = config->member_count,
+                                    .code = config->code,
+                                    .neighbours = find_neighbours(config, &contacts->self)};
     for (unsigned i = 0; i < config->member_count; i++) {
         group->contacts[i] = want(contacts, &config->members[i].id, config->members[i].address);
         group->has_self |= group->contacts[i] == CONTACT_SELF;

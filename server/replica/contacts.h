@@ -82,7 +82,8 @@ struct contact_group {
     unsigned member_count; /* 0: there is no configuration */
     struct code code;
     bool has_self;
-    struct voters gone; /* members that a rescue has declared gone; all others then stand for a quorum */
+    struct voters neighbours; /* members on this host's machine */
+    struct voters gone;       /* members that a rescue has declared gone; all others then stand for a quorum */
     uint16_t contacts[MEMBER_COUNT_MAX]; /* by member; CONTACT_NONE: the table is full, and it counts as silent */
 };
 

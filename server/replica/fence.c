@@ -289,30 +289,35 @@ static bool can_witness(const struct contact *contact)
 }
 
 /* The witnesses are enough if the code does not tolerate their loss together with that of this host. */
+static bool has_enough(const struct contact_group *group, struct voters others, struct voters witnesses)
+{
+    return witnesses.bits && !code_is_quorum(group->code, QUORUM_READ, voters_minus(others, witnesses));
+}
+
+/* Members on this host's machine come last, because a restored snapshot of the machine sets them back, too. */
 static void choose_in_group(struct fence *fence, const struct contact_group *group)
 {
     struct voters others = voters_all(group->code.n);
-    struct voters candidates = {0};
-    bool has_witness = false;
+    struct voters told = {0};
+    struct voters untold = {0};
     for (unsigned i = 0; i < group->code.n; i++) {
         if (group->contacts[i] == CONTACT_SELF)
             voters_remove(&others, i);
         if (group->contacts[i] >= CONTACT_COUNT_MAX || !can_witness(&fence->contacts->at[group->contacts[i]]))
             continue;
         const struct contact *contact = &fence->contacts->at[group->contacts[i]];
-        if (contact->is_due || !lacks_number(fence, contact)) {
-            voters_remove(&others, i);
-            has_witness = true;
-        } else {
-            voters_add(&candidates, i);
-        }
+        voters_add(contact->is_due || !lacks_number(fence, contact) ? &told : &untold, i);
     }
-    for (unsigned i = 0; i < group->code.n && (!has_witness || code_is_quorum(group->code, QUORUM_READ, others)); i++) {
-        if (!voters_has(candidates, i))
-            continue;
-        fence->contacts->at[group->contacts[i]].is_due = true;
-        voters_remove(&others, i);
-        has_witness = true;
+    const struct voters circles[] = {voters_minus(others, group->neighbours), group->neighbours};
+    struct voters witnesses = {0};
+    for (unsigned circle = 0; circle < 2; circle++) {
+        witnesses = voters_union(witnesses, voters_common(told, circles[circle]));
+        struct voters left = voters_common(untold, circles[circle]);
+        while (left.bits && !has_enough(group, others, witnesses)) {
+            const unsigned member = voters_take_first(&left);
+            fence->contacts->at[group->contacts[member]].is_due = true;
+            voters_add(&witnesses, member);
+        }
     }
 }
 

@@ -524,6 +524,32 @@ static void one_witness_is_enough_unless_it_fails_to_store_the_number(void **sta
     assert_int_equal(witnesses(), 0);
 }
 
+static void a_host_on_the_same_machine_is_a_witness_only_if_no_other_can_be(void **state)
+{
+    (void)state;
+    char why[CLUSTER_WHY_BYTES];
+    strcpy(cluster.hosts[1].address, "tcp://10.0.0.1:2");
+    assert_int_equal(cluster_settle(&cluster, why), AREG_OK);
+    cluster_genesis_config(&cluster, 0, &genesis[0].config);
+    for (struct site *site = sites; site <= s3; site++) {
+        test_host_close(&site->host);
+        test_host_open(&site->host, site->host.options);
+        start_as(site, ++last_run, true);
+    }
+    commit(s1, MESSAGE_PUT_DATA);
+    for (unsigned i = 0; i < 2; i++) {
+        commit(s2, 0);
+        commit(s3, 0);
+        greet(s1, s3);
+        greet(s1, s2);
+    }
+    commit(s1, MESSAGE_PUT_DATA);
+    assert_int_equal(witnesses(), 2);
+    greet_as(s1, s3, ROLE_HOST);
+    greet_as(s1, s3, ROLE_HOST);
+    assert_int_equal(witnesses(), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -546,6 +572,7 @@ int main(void)
         WITH_SITES(an_accepted_copy_at_another_address_does_not_fence_its_original),
         WITH_SITES(hosts_that_store_numbers_come_to_rest),
         WITH_SITES(one_witness_is_enough_unless_it_fails_to_store_the_number),
+        WITH_SITES(a_host_on_the_same_machine_is_a_witness_only_if_no_other_can_be),
         WITH_SITES(a_vote_is_answered_when_another_member_has_stored_its_number),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
