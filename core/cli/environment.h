@@ -10,7 +10,7 @@
 /** The names of the variables that set a host's identity, files and addresses. */
 #define ENVIRONMENT_OF_ONE_HOST                                                                                        \
     "AREG_ID", "AREG_LISTEN", "AREG_DATA", "AREG_GENESIS", "AREG_JOIN", "AREG_METRICS_LISTEN", "AREG_SECURITY_SECRET", \
-        "AREG_SECURITY_ALLOW", "AREG_SECURITY_CURVE"
+        "AREG_SECURITY_ALLOW", "AREG_SECURITY_CURVE", "AREG_STORAGE_MOUNT"
 
 /**
  * The warning for the next variable that has no effect, such as a mistyped one. It never shows a value. Begin with

@@ -27,4 +27,5 @@ if(TARGET aregd)
         # Below /usr and /usr/local, systemd finds it there.
         install(FILES ${generated_dir}/${unit} DESTINATION lib/systemd/system)
     endforeach()
+    install(FILES ${generated_dir}/aregd@.service DESTINATION lib/systemd/system)
 endif()

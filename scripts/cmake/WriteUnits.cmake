@@ -12,3 +12,11 @@ foreach(unit aregd.service areg-s3.service areg-backup.service areg-backup.timer
     endif()
     file(WRITE ${OUTPUT}/${unit} "${text}")
 endforeach()
+
+# The unit for each of several hosts on a machine differs only in its folders.
+file(READ ${OUTPUT}/aregd.service text)
+string(REPLACE "/etc/areg" "/etc/areg/%i" text "${text}")
+string(REPLACE "Description=areg host" "Description=areg host %i" text "${text}")
+string(REPLACE "RuntimeDirectory=areg" "RuntimeDirectory=areg-%i" text "${text}")
+string(REPLACE "systemctl edit aregd" "systemctl edit aregd@" text "${text}")
+file(WRITE ${OUTPUT}/aregd@.service "${text}")

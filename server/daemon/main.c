@@ -18,6 +18,7 @@
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/listen.h"
+#include "server/daemon/mount.h"
 #include "server/daemon/readiness.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/restore.h"
@@ -584,6 +585,8 @@ static enum exit_code run(struct host_program *program)
     enum areg_error error = AREG_OK;
     if (settings->genesis)
         error = genesis_load(settings->genesis, program->cluster, why);
+    if (error == AREG_OK && settings->mount)
+        error = mount_check(settings->mount, settings->data, why);
     if (program->options.wants_check)
         settings_print(settings, stdout);
     if (error != AREG_OK) {

@@ -29,6 +29,8 @@ const struct setting SETTINGS[SETTING_COUNT] = {
         .help = "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
     [SETTING_MOVED] = {"moved", "moved", "HOSTS", FIELD(MOVED, moved),
         .help = "new addresses of hosts, until areg-reconfig host move has stored them: " MOVED_FORM ",..."},
+    [SETTING_STORAGE_MOUNT] = {"storage.mount", "mount", "DIR", FIELD(PATH, mount),
+        .help = "start only if the disk with the data is mounted on DIR (default: no check)"},
     [SETTING_STORAGE_SYNC] = {"storage.sync", "sync", "batch|none", FIELD(CHOICE, sync), "batch",
         .choices = {"batch", "none"}, .help = "batch: acknowledge writes once on disk; none: at once, for experiments"},
     [SETTING_STORAGE_QUOTA] = {"storage.quota", "quota", "SIZE", FIELD(BYTES, quota_bytes), "0",

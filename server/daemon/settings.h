@@ -25,6 +25,7 @@ enum setting_id {
     SETTING_GENESIS,
     SETTING_JOIN,
     SETTING_MOVED,
+    SETTING_STORAGE_MOUNT,
     SETTING_STORAGE_SYNC,
     SETTING_STORAGE_QUOTA,
     SETTING_STORAGE_RESERVE,
@@ -95,6 +96,7 @@ struct settings {
     const char *id;
     const char *listen; /* NULL: the host's address in genesis */
     const char *data;
+    const char *mount;   /* NULL: the data may be on any disk */
     const char *genesis; /* NULL: the host joins a running cluster */
     const char *join;    /* comma-separated seeds; NULL: the host starts from genesis */
     const char *secret;  /* path of the key file; NULL: the host has no key */

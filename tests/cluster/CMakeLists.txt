@@ -54,6 +54,7 @@ cluster_test(init smoke)
 cluster_test(init_host suite NO_SANITIZER SECURE never)
 cluster_more(init_host long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(input suite LONG_WITH_SANITIZER)
+cluster_test(machines suite NO_SANITIZER SECURE never)
 cluster_test(plan long NO_SANITIZER)
 
 # backup/

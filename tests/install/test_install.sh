@@ -98,7 +98,7 @@ printf 'point,op,p50_us\n0,read,100\n' >"$work/run/points.csv"
     grep -q "nothing is worse" || fail "areg-lab compare: $(cat "$work/compare.log")"
 
 [[ -x $prefix/bin/areg-s3 ]] || fail "areg-s3 is missing"
-for unit in "$prefix"/lib/systemd/system/{aregd,areg-s3}.service; do
+for unit in "$prefix"/lib/systemd/system/{aregd,aregd@,areg-s3}.service; do
     [[ -f $unit ]] || fail "$unit is missing"
     if command -v systemd-analyze >/dev/null; then
         systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"
@@ -116,7 +116,7 @@ done
 # A unit forbids writable code, unless the loader must write to the code of ISA-L.
 echo '__asm__(".text; .balign 8; .quad puts");' >"$work/relocated.c"
 echo 'int unused;' >"$work/plain.c"
-for case in plain:3 relocated:0; do
+for case in plain:4 relocated:0; do
     name=${case%:*}
     cc -shared -Wl,-z,notext -o "$work/$name.so" "$work/$name.c"
     cmake -DREADELF=readelf -DLIBRARY="$work/$name.so" -DOUTPUT="$work/$name" \

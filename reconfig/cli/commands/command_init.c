@@ -62,9 +62,10 @@ static void print_copy(const struct setup *setup, unsigned index, const char *di
     const bool is_ipv6 = strchr(machine, ':') != NULL;
     snprintf(target, sizeof target, "%s%s%s%s:%s", is_service ? "root@" : "", is_ipv6 ? "[" : "", machine,
              is_ipv6 ? "]" : "", is_service ? "/etc/areg/" : "");
-    fputs(is_service ? "  scp " : "  scp -r ", stdout);
+    const bool keeps_folder = !is_service || setup->hosts[index].disk.bytes > 0;
+    fputs(keeps_folder ? "  scp -r " : "  scp ", stdout);
     print_path(dir, host->id.text, NULL);
-    fputs(is_service ? "/* " : " ", stdout);
+    fputs(keeps_folder ? " " : "/* ", stdout);
     escape_print_shell_word(stdout, target);
     putchar('\n');
 }
@@ -101,7 +102,11 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
     const struct cluster_host *host = &setup->cluster.hosts[index];
     char machine[ADDRESS_BYTES_MAX + 1];
     address_split(host->address, machine);
-    if (setup->hosts[index].is_service) {
+    if (setup->hosts[index].is_service && setup->hosts[index].disk.bytes > 0) {
+        char data[PATH_MAX];
+        print_data_preparation(machine, setup_disk_data(&setup->hosts[index], data));
+        printf("  ssh -n root@%s systemctl enable --now aregd@%s\n", machine, host->id.text);
+    } else if (setup->hosts[index].is_service) {
         print_data_preparation(machine, setup->data);
         printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
     } else if (setup->hosts[index].is_local) {
@@ -163,8 +168,8 @@ static void print_steps(const struct setup *setup, const char *dir)
     print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
     puts("\n  areg-reconfig status");
     if (is_spread(cluster))
-        puts(cluster->pool_count > 1 ? "\nThe pools begin on the first hosts. Spread them over all:"
-                                     : "\nThe pool begins on the first hosts. Spread it over all:");
+        puts(cluster->pool_count > 1 ? "\nThe pools begin on some of the hosts. Spread them over all:"
+                                     : "\nThe pool begins on some of the hosts. Spread it over all:");
     for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
         printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
     if (setup->has_gateway)
@@ -184,6 +189,18 @@ static bool tolerates_racks(const struct cluster *cluster, struct code code)
     return usable_count >= code.n;
 }
 
+/* The members of the first pool on the host's machine. They are spread as evenly as they can be. */
+static unsigned count_members_beside(const struct cluster *cluster, const struct cluster_host *host)
+{
+    const struct pool *pool = &cluster->pools[0];
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    unsigned count = 0;
+    address_machine(host->address, machines[0]);
+    for (unsigned i = 0; machines[0][0] && i < pool->code.n; i++)
+        count += strcmp(machines[0], address_machine(cluster->hosts[pool->member_hosts[i]].address, machines[1])) == 0;
+    return count;
+}
+
 static void warn_of_risks(const struct call *call, const struct setup *setup)
 {
     const struct cluster *cluster = &setup->cluster;
@@ -197,12 +214,15 @@ static void warn_of_risks(const struct call *call, const struct setup *setup)
     if (!tolerates_racks(cluster, cluster->pools[0].code))
         call_say(call, "warning: with so few racks, %s does not tolerate the loss of a rack",
                  code_print(cluster->pools[0].code, code));
-    for (unsigned i = 0; i < cluster->host_count; i++)
-        if (!setup->hosts[i].is_local && setup->hosts[i].neighbour_count >= tolerance) {
-            call_say(call, "warning: the machine of %s has %u hosts, so the cluster does not tolerate its loss",
-                     cluster->hosts[i].id.text, setup->hosts[i].neighbour_count + 1);
+    for (unsigned i = 0; i < cluster->pools[0].code.n; i++) {
+        const unsigned index = cluster->pools[0].member_hosts[i];
+        if (count_members_beside(cluster, &cluster->hosts[index]) > tolerance) {
+            call_say(call, "warning: the machine of %s has %u hosts, so with %s the cluster does not tolerate its loss",
+                     cluster->hosts[index].id.text, setup->hosts[index].neighbour_count + 1,
+                     code_print(cluster->pools[0].code, code));
             return;
         }
+    }
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -327,6 +347,7 @@ static enum exit_code run_init(struct call *call)
         {"meta-prefix", 0, FLAG_TEXT, &wish.meta_prefix, "PREFIX",
          "the keys of the pool meta (default: " META_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
+        {"disks", 0, FLAG_TEXT, &wish.disks, "LIST", "one host for each of these mount points, on each machine", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
         {0}};
@@ -371,10 +392,13 @@ const struct command command_init = {
         "and its first user, \"admin\". The last commands create that pool, start a gateway on this machine, and\n"
         "read admin/s3.sh, which sets the variables of AWS clients and of the rclone remote \"areg\". Older AWS\n"
         "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
-        "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
+        "With --disks, each HOST is a machine, whose hosts take consecutive ports, and the ids ID-1, ID-2, ... if\n"
+        "an ID is given. The service aregd@ID runs each, with its data in DISK/areg. DISK must be mounted.\n\n"
+        "Other hosts on a shared machine, and those on a loopback address, have no service. They keep their data in\n"
         "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
     .examples = "  areg-reconfig init --transactional --s3 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
                 "  areg-reconfig init r1=10.0.1.{1..7} r2=10.0.2.{1..7} r3=10.0.3.{1..7}\n"
+                "  areg-reconfig init --code ec:4+2 --disks /srv/d1,/srv/d2,/srv/d3,/srv/d4 10.0.0.{1..3}\n"
                 "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
                 "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",
     .word_count_min = 1,
@@ -598,6 +622,7 @@ static enum exit_code run_init_host(struct call *call)
         {"output", 'o', FLAG_TEXT, &parent, "DIR", "create the folder ID in DIR (default: the current directory)", 0,
          0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the host's data directory (default: /var/lib/areg/data)", 0, 0},
+        {"disk", 0, FLAG_TEXT, &wish.disks, "DIR", "the mount point of its own disk, as with init --disks", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where it serves metrics, or none (default: 127.0.0.1:9600)", 0, 0},
         {0}};

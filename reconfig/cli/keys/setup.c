@@ -1,5 +1,6 @@
 #include "reconfig/cli/keys/setup.h"
 
+#include "core/base/minmax.h"
 #include "core/cli/cluster_file.h"
 #include "core/cluster/address.h"
 
@@ -92,6 +93,90 @@ static enum areg_error add_hosts(struct cluster *cluster, const char *list, char
     return error;
 }
 
+/* ---------------------------------------------------------------- disks */
+
+/* For the unit, which has ProtectSystem=full. */
+static bool is_read_only(const char *path)
+{
+    static const char *const tops[] = {"", "usr", "etc", "boot", "efi"};
+    path += strspn(path, "/");
+    const size_t bytes = strcspn(path, "/,");
+    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
+        if (strlen(tops[i]) == bytes && strncmp(path, tops[i], bytes) == 0)
+            return true;
+    return false;
+}
+
+struct disks {
+    unsigned count;
+    struct slice at[HOST_COUNT_MAX];
+};
+
+static enum areg_error read_disks(const struct setup_wish *wish, struct disks *disks, char why[WHY_TEXT_BYTES])
+{
+    if (wish->disks && wish->data)
+        return why_fail(why, AREG_EINVAL, "give either --data or disks; the data is in DISK/" SETUP_DISK_FOLDER);
+    for (const char *at = wish->disks; at; at = strchr(at, ',') ? strchr(at, ',') + 1 : NULL) {
+        size_t bytes = strcspn(at, ",");
+        if (at[0] != '/' || bytes > PATH_MAX / 2 || is_read_only(at) || disks->count == HOST_COUNT_MAX)
+            return why_fail(why, AREG_EINVAL,
+                            "a disk is given by its mount point, outside /usr, /etc and /boot, like /srv/disk1; not "
+                            "\"%.*s\"",
+                            (int)u64_min(bytes, 160), at);
+        while (at[bytes - 1] == '/')
+            bytes--;
+        for (unsigned i = 0; i < disks->count; i++)
+            if (slice_equal(disks->at[i], slice_borrow(at, bytes)))
+                return why_fail(why, AREG_EINVAL, "the disk %.*s is given twice", (int)u64_min(bytes, 160), at);
+        disks->at[disks->count++] = slice_borrow(at, bytes);
+    }
+    return AREG_OK;
+}
+
+/* The host for a further disk of the first one's machine. Without an `id`, it gets the next number. */
+static enum areg_error add_disk_host(struct cluster *cluster, const struct cluster_host *first, const char *id,
+                                     unsigned disk, char why[WHY_TEXT_BYTES])
+{
+    char word[HOST_WORD_BYTES_MAX + 32];
+    char named[HOST_ID_BYTES_MAX + 16] = "";
+    const char *port = strrchr(first->address, ':') + 1;
+    if (id)
+        snprintf(named, sizeof named, "%s-%u@", id, disk + 1);
+    snprintf(word, sizeof word, "%s%s%s%.*s%lu", first->rack, first->rack[0] ? "=" : "", named,
+             (int)(port - first->address), first->address, strtoul(port, NULL, 10) + disk);
+    return add_host(cluster, word, why);
+}
+
+/* Replace each host by one for each disk, on consecutive ports. An id of the admin's gets the disk's number. */
+static enum areg_error multiply_hosts(struct setup *setup, const struct disks *disks, char why[WHY_TEXT_BYTES])
+{
+    struct cluster *cluster = &setup->cluster;
+    struct cluster_host machines[HOST_COUNT_MAX];
+    const unsigned machine_count = cluster->host_count;
+    memcpy(machines, cluster->hosts, sizeof machines);
+    memset(cluster->hosts, 0, sizeof cluster->hosts);
+    cluster->host_count = 0;
+    for (unsigned i = 0; i < machine_count; i++) {
+        char usual[HOST_ID_BYTES_MAX + 1];
+        snprintf(usual, sizeof usual, "s%u", i + 1);
+        const char *id = strcmp(machines[i].id.text, usual) == 0 ? NULL : machines[i].id.text;
+        for (unsigned disk = 0; disk < disks->count; disk++) {
+            if (add_disk_host(cluster, &machines[i], id, disk, why) != AREG_OK)
+                return AREG_EINVAL;
+            setup->hosts[cluster->host_count - 1].disk = disks->at[disk];
+        }
+    }
+    return AREG_OK;
+}
+
+const char *setup_disk_data(const struct setup_host *host, char data[PATH_MAX])
+{
+    snprintf(data, PATH_MAX, "%.*s/" SETUP_DISK_FOLDER, (int)host->disk.bytes, (const char *)host->disk.at);
+    return data;
+}
+
+/* ---------------------------------------------------------------- words */
+
 /* "repl:5" must not become a host named repl. */
 static bool looks_like_code(const char *word)
 {
@@ -152,6 +237,48 @@ static struct code deciding_code(struct code code)
     return code_tolerance(usual) >= tolerance ? usual : code_plain(code.n, code.n - 2 * tolerance);
 }
 
+/* Those in its rack count more than all on its machine. */
+static unsigned count_mates(const struct cluster *cluster, const struct host_set *chosen,
+                            const struct cluster_host *host)
+{
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    unsigned count = 0;
+    address_machine(host->address, machines[0]);
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        if (!host_set_has(chosen, i))
+            continue;
+        const struct cluster_host *other = &cluster->hosts[i];
+        const bool is_on_machine =
+            machines[0][0] && strcmp(machines[0], address_machine(other->address, machines[1])) == 0;
+        const bool is_in_rack = host->rack[0] ? strcmp(host->rack, other->rack) == 0 : is_on_machine;
+        count += is_in_rack * MEMBER_COUNT_MAX + is_on_machine;
+    }
+    return count;
+}
+
+/* Its members are the first hosts that spread evenly over racks and machines. */
+static void add_pool(struct cluster *cluster, const struct pool *pool)
+{
+    struct host_set chosen = {0};
+    for (unsigned count = 0; count < pool->code.n; count++) {
+        unsigned best = 0;
+        unsigned best_count = UINT_MAX;
+        for (unsigned i = 0; i < cluster->host_count; i++) {
+            const unsigned mate_count = count_mates(cluster, &chosen, &cluster->hosts[i]);
+            if (!host_set_has(&chosen, i) && mate_count < best_count) {
+                best = i;
+                best_count = mate_count;
+            }
+        }
+        host_set_add(&chosen, best);
+    }
+    cluster_add_pool(cluster, pool);
+    uint8_t *member = cluster->pools[cluster->pool_count - 1].member_hosts;
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        if (host_set_has(&chosen, i))
+            *member++ = (uint8_t)i;
+}
+
 static enum areg_error add_meta_pool(struct cluster *cluster, const char *prefix, struct code code,
                                      char why[WHY_TEXT_BYTES])
 {
@@ -165,7 +292,7 @@ static enum areg_error add_meta_pool(struct cluster *cluster, const char *prefix
                         .kind = POOL_TRANSACTIONAL,
                         .shard_count = 1};
     snprintf(meta.prefix, sizeof meta.prefix, "%s", prefix);
-    cluster_add_pool(cluster, &meta);
+    add_pool(cluster, &meta);
     return AREG_OK;
 }
 
@@ -186,7 +313,7 @@ static enum areg_error add_pools(struct cluster *cluster, const struct setup_wis
                              .delta = DELTA_DEFAULT,
                              .kind = wish->is_transactional ? POOL_TRANSACTIONAL : POOL_PLAIN,
                              .shard_count = (uint16_t)shard_count};
-    cluster_add_pool(cluster, &all);
+    add_pool(cluster, &all);
     if (wish->is_transactional)
         return AREG_OK;
     return add_meta_pool(cluster, wish->meta_prefix ? wish->meta_prefix : META_POOL_PREFIX, code, why);
@@ -259,18 +386,6 @@ static enum areg_error choose_metrics(struct setup *setup, unsigned index, const
     return AREG_OK;
 }
 
-/* For the unit, which has ProtectSystem=full. */
-static bool is_read_only(const char *path)
-{
-    static const char *const tops[] = {"", "usr", "etc", "boot", "efi"};
-    path += strspn(path, "/");
-    const size_t bytes = strcspn(path, "/");
-    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
-        if (strlen(tops[i]) == bytes && strncmp(path, tops[i], bytes) == 0)
-            return true;
-    return false;
-}
-
 static enum areg_error place_hosts(struct setup *setup, unsigned first, const char *metrics, char why[WHY_TEXT_BYTES])
 {
     const struct cluster *cluster = &setup->cluster;
@@ -283,7 +398,7 @@ static enum areg_error place_hosts(struct setup *setup, unsigned first, const ch
                 rank += j < i;
             }
         host->is_local = address_scope(cluster->hosts[i].address) == ADDRESS_LOOPBACK;
-        host->is_service = !host->is_local && host->neighbour_count == 0;
+        host->is_service = !host->is_local && (host->neighbour_count == 0 || host->disk.bytes > 0);
         if (host->is_service && setup->data && is_read_only(setup->data))
             return why_fail(why, AREG_EINVAL, "the service cannot write in %.200s; give --data a place like /srv/areg",
                             setup->data);
@@ -359,8 +474,10 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
     snprintf(cluster->name, sizeof cluster->name, "%s", wish->name);
     const char *code_text;
     struct code code;
-    if (read_words(cluster, wish, &code_text, why) || choose_code(code_text, cluster->host_count, &code, why) ||
-        add_pools(cluster, wish, code, why) ||
+    struct disks disks = {0};
+    if (read_disks(wish, &disks, why) || read_words(cluster, wish, &code_text, why) ||
+        (disks.count > 0 && multiply_hosts(setup, &disks, why)) ||
+        choose_code(code_text, cluster->host_count, &code, why) || add_pools(cluster, wish, code, why) ||
         place_hosts(setup, 0, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
         (wish->has_gateway && add_gateway(setup, why)))
         return AREG_EINVAL;
@@ -391,7 +508,11 @@ enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *w
         setup->hosts[count++] = place;
     }
     cluster->host_count = count;
-    if (take_data(setup, wish->data, why) || add_hosts(cluster, word, why))
+    struct disks disks = {0};
+    if (take_data(setup, wish->data, why) || read_disks(wish, &disks, why) || add_hosts(cluster, word, why))
         return AREG_EINVAL;
+    if (disks.count > 1)
+        return why_fail(why, AREG_EINVAL, "a host has one disk; run this command for each, with another id and port");
+    setup->hosts[cluster->host_count - 1].disk = disks.at[0];
     return place_hosts(setup, cluster->host_count - 1, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why);
 }

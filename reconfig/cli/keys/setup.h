@@ -9,12 +9,17 @@
 #include "core/cluster/map.h"
 #include "core/text/why.h"
 
+#include <limits.h>
+
 /** The admin's name in the allow-list, and that of its folder. */
 #define SETUP_ADMIN_NAME "admin"
 /** The same for the S3 gateway. */
 #define SETUP_GATEWAY_NAME "gateway"
 /** The gateway's pool, which its systemd unit names, too. */
 #define SETUP_GATEWAY_POOL "s3"
+
+/** The data directory on a disk. It is the same on all, so that a disk in the wrong place does not look empty. */
+#define SETUP_DISK_FOLDER "areg"
 
 /** What the admin asks for. NULL selects the default, except for `name`. */
 struct setup_wish {
@@ -25,6 +30,7 @@ struct setup_wish {
     unsigned shard_count; /* of each pool except "meta"; 0: the default */
     const char *meta_prefix;
     const char *data;
+    const char *disks; /* mount points, with commas between them. Each word then stands for one host on each */
     const char *metrics;
     bool is_transactional; /* one transactional pool, instead of a plain one and "meta" */
     bool has_gateway;
@@ -32,7 +38,8 @@ struct setup_wish {
 
 struct setup_host {
     bool is_local;                       /* its address is a loopback address */
-    bool is_service;                     /* it has another machine to itself, so the package's unit can run it */
+    bool is_service;                     /* a unit of the package runs it: it has a disk or a machine to itself */
+    struct slice disk;                   /* its mount point, in the wish; empty: none */
     unsigned neighbour_count;            /* other hosts on its machine */
     char metrics[ADDRESS_BYTES_MAX + 1]; /* HOST:PORT; "": none */
 };
@@ -56,6 +63,9 @@ struct setup {
     unsigned join_count;
     bool is_open; /* the cluster has no keys */
 };
+
+/** The data directory of a host with a disk. Returns `data`. */
+const char *setup_disk_data(const struct setup_host *host, char data[PATH_MAX]);
 
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;

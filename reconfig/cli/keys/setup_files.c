@@ -2,6 +2,7 @@
 
 #include "client/cli/s3_login.h"
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/base/time_units.h"
 #include "core/cli/allow_file.h"
 #include "core/cli/cluster_file.h"
@@ -75,6 +76,18 @@ static void print_join(FILE *to, const struct setup *setup, unsigned owner)
     fputs(";\n", to);
 }
 
+/* The hosts of a machine share the memory that one host would have, as far as that leaves each enough. */
+static void print_disk(FILE *to, const struct setup_host *host)
+{
+    enum { MACHINE_MIB = 512, HOST_MIB_MIN = 128 };
+    char point[PATH_MAX];
+    snprintf(point, sizeof point, "%.*s", (int)host->disk.bytes, (const char *)host->disk.at);
+    fputs("storage = { mount = ", to);
+    conf_print_text(to, point);
+    fprintf(to, "; };\nlimits = { memory = \"%u MiB\"; };\n",
+            (unsigned)u64_max(MACHINE_MIB / (host->neighbour_count + 1), HOST_MIB_MIN));
+}
+
 static bool print_host_settings(FILE *to, const struct draft *draft, unsigned owner)
 {
     const struct setup *setup = draft->setup;
@@ -84,6 +97,8 @@ static bool print_host_settings(FILE *to, const struct draft *draft, unsigned ow
     const bool is_shared = setup->data && host->neighbour_count > 0;
     char data[PATH_MAX];
     snprintf(data, sizeof data, "%s%s%s", setup->data ? setup->data : base, is_shared ? "/" : "", is_shared ? id : "");
+    if (host->disk.bytes > 0)
+        setup_disk_data(host, data);
     fprintf(to,
             "# Host %s of the cluster %s. Relative paths start from the folder of this file.\n"
             "# To check it, and to see all settings: aregd --check -c FILE\n"
@@ -96,6 +111,8 @@ static bool print_host_settings(FILE *to, const struct draft *draft, unsigned ow
     fputs("data = ", to);
     conf_print_text(to, data);
     fputs(";\n", to);
+    if (host->disk.bytes > 0)
+        print_disk(to, host);
     if (!setup->is_open)
         fprintf(to, "security = { secret = \"" HOST_KEY_NAME "\"; %s};\n",
                 setup->join_count > 0 ? "" : "allow = \"" ALLOW_NAME "\"; ");

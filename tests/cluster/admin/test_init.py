@@ -138,6 +138,16 @@ class Init(unittest.TestCase):
             self.assertIn(f'data = "{data}";', (self.setup / host / "aregd.conf").read_text())
         self.assertIn(b"does not tolerate its loss", self.init("-o", "other", "db1:1", "db2", "db1:2").stderr)
 
+    def test_each_disk_of_each_machine_gets_a_host_with_a_unit_of_its_own(self) -> None:
+        printed = self.init("--code", "ec:4+2", "--disks", "/srv/a,/srv/b c/", "db1", "r=x@db2:7700", "fd00::3")
+        self.assertEqual(printed.stderr, b"")
+        for line in ("/x-2 root@db2:/etc/areg/", "ssh -n root@db2 systemctl enable --now aregd@x-2"):
+            self.assertIn(f"{line}\n", printed.stdout.decode())
+        self.assertEqual(sorted(os.listdir(self.setup)), ["admin", "s1", "s2", "s5", "s6", "x-1", "x-2"])
+        self.assertIn('"x-2"; addr = "tcp://db2:7701"; rack = "r";', (self.setup / "s6/genesis.conf").read_text())
+        for setting in ('data = "/srv/b c/areg";', 'mount = "/srv/b c";', 'memory = "256 MiB";', '"127.0.0.1:9601"'):
+            self.assertIn(setting, (self.setup / "s6/aregd.conf").read_text())
+
     def test_a_mistake_is_explained_and_writes_nothing(self) -> None:
         for words, message in (
             (["db1", "db1"], "different ports"), (["root@db1", "root@db2"], "both have the id root"),
@@ -146,7 +156,10 @@ class Init(unittest.TestCase):
             (["db$(id)\x1b"], "\\x1b\" is not a valid address"), (["x" * 150], "too long"), (["x" * 999], "too long"),
             (["rs:5,3", "db1"], "takes 5 hosts, not 1"), (["rs:5,9", *FIVE], "like rs:5,3"), ([","], "the address"),
             (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(257)], "at most 256"),
-            (["r/1=db1"], "not a valid rack"),
+            (["r/1=db1"], "not a valid rack"), (["--disks", "/a,b", "db1"], "mount point"),
+            (["--disks", "/a,", "db1"], "mount point"), (["--disks", "/", "db1"], "mount point"),
+            (["--disks", "/a,/a/", "db1"], "given twice"), (["--disks", "/a", "--data", "/b", "db1"], "either"),
+            (["--disks", "/a,/b", "db1:65535"], "1 to 65535"), (["--disks", "/a,/b", "db1:1", "db1:2"], "given twice"),
             (["--name", 'a"b', "db1"], "--name"), (["--data", "here", "db1"], "absolute"),
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),

@@ -68,7 +68,7 @@ class Packages(unittest.TestCase):
             machine.must(INSTALL.format(1))
         self.assertEqual(self.admin.run("command -v cc gcc make cmake").stdout, b"")
         self.assertEqual(self.admin.must("systemctl is-system-running"), "running")
-        for unit in ("aregd.service", "areg-s3.service"):
+        for unit in ("aregd.service", "aregd@s1.service", "areg-s3.service"):
             self.assertEqual(self.admin.run(f"systemctl is-enabled {unit}; true").stdout, b"disabled\n")
             self.assertEqual(self.admin.run(f"systemctl is-active {unit}").stdout, b"inactive\n")
             self.assertEqual(self.admin.must(f"systemd-analyze verify {unit} 2>&1"), "")
