@@ -40,33 +40,22 @@ static void count_config(struct machine_health *health, const struct config *con
         health->spare_count = spare_count;
 }
 
-static void count_shard(struct machine_health *health, const struct shard *shard, const struct shard_health *hosts)
+void machine_health_add(struct machine_health *all, const struct shard *shard, const struct shard_health *health)
 {
     const int host_spare_count =
-        hosts->read_spare_count < hosts->write_spare_count ? hosts->read_spare_count : hosts->write_spare_count;
+        health->read_spare_count < health->write_spare_count ? health->read_spare_count : health->write_spare_count;
     if (!shard->has_current) {
-        health->spare_count = -1;
+        all->spare_count = -1;
         return;
     }
-    count_config(health, &shard->current, hosts->current.up, host_spare_count);
+    count_config(all, &shard->current, health->current.up, host_spare_count);
     if (shard->has_pending)
-        count_config(health, &shard->pending, hosts->pending.up, host_spare_count);
+        count_config(all, &shard->pending, health->pending.up, host_spare_count);
 }
 
 struct machine_health machine_health_of_shard(const struct shard *shard, const struct shard_health *health)
 {
     struct machine_health machines = {.spare_count = MEMBER_COUNT_MAX};
-    count_shard(&machines, shard, health);
-    return machines;
-}
-
-struct machine_health machine_health_of_pool(const struct cluster_view *view, const struct shard *first)
-{
-    const struct shard *const end = view->shards.at + view->shards.count;
-    struct machine_health machines = {.spare_count = MEMBER_COUNT_MAX};
-    for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++) {
-        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
-        count_shard(&machines, shard, &health);
-    }
+    machine_health_add(&machines, shard, health);
     return machines;
 }

@@ -5,7 +5,6 @@
 #define RECONFIG_HEALTH_MACHINES_H
 
 #include "reconfig/health/health.h"
-#include "reconfig/health/view.h"
 
 struct machine_health {
     int spare_count; /* further machines that may fail before reads or writes stop; -1: they have stopped */
@@ -16,7 +15,7 @@ struct machine_health {
 
 /** `health` is that of the shard. */
 struct machine_health machine_health_of_shard(const struct shard *shard, const struct shard_health *health);
-/** That of the worst shard of the pool whose first shard this is. After hosts_take_facts(). */
-struct machine_health machine_health_of_pool(const struct cluster_view *view, const struct shard *first);
+/** Lower the figures of `all` to those of one more shard. */
+void machine_health_add(struct machine_health *all, const struct shard *shard, const struct shard_health *health);
 
 #endif

@@ -107,9 +107,12 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
 {
     const struct shard *const end = view->shards.at + view->shards.count;
     struct pool_summary pool = {
-        .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
-    for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++)
-        add_shard(&pool, shard_health(shard, view->hosts, view->host_count, NULL, 0));
+        .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX, .machines.spare_count = MEMBER_COUNT_MAX};
+    for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++) {
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        add_shard(&pool, health);
+        machine_health_add(&pool.machines, shard, &health);
+    }
     if (first->shard == MAP_SHARD && pool.health == HEALTH_GOOD && shards_find_stronger_than_map(&view->shards))
         pool.health = HEALTH_DEGRADED;
     if (pool.pool.kind == POOL_OBJECTS)

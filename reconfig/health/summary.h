@@ -3,6 +3,7 @@
 #define RECONFIG_HEALTH_SUMMARY_H
 
 #include "reconfig/health/health.h"
+#include "reconfig/health/machines.h"
 #include "reconfig/health/view.h"
 
 struct member_summary {
@@ -36,6 +37,7 @@ struct pool_summary {
     bool is_only_full; /* as are all its stopped shards */
     int read_spare_count;
     int write_spare_count;
+    struct machine_health machines;
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
     unsigned health_counts[HEALTH_STOPPED + 1];
     struct garbage garbage;

@@ -216,12 +216,13 @@ static void print_pools(FILE *to, const struct cluster *cluster, const struct he
         {"areg_cluster_pool_health", "areg_cluster_health for one pool"},
         {"areg_cluster_pool_read_tolerance", "further hosts that may fail before reads stop; -1: no quorum"},
         {"areg_cluster_pool_write_tolerance", "further hosts that may fail before writes stop; -1: no quorum"},
+        {"areg_cluster_pool_machine_tolerance", "further machines that may fail before reads or writes stop"},
     };
     for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
         exposition_family(to, GAUGES[gauge].name, FAMILY_GAUGE, GAUGES[gauge].help);
         for (unsigned i = 0; i < summary->pool_count; i++) {
             const struct pool_summary *pool = &summary->pools[i];
-            const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count};
+            const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count, pool->machines.spare_count};
             exposition_sample(to, GAUGES[gauge].name,
                               LABELS({"cluster", cluster->name}, {"pool", summary->pools[i].pool.name}), values[gauge]);
         }

@@ -10,7 +10,6 @@
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/tombstone_text.h"
 #include "reconfig/health/balance.h"
-#include "reconfig/health/machines.h"
 #include "reconfig/health/summary.h"
 
 #include <inttypes.h>
@@ -175,12 +174,12 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     if (spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", spare_count);
     const char *rack = domains_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
-    const struct machine_health machines = machine_health_of_pool(view, first);
-    if (machines.is_shared && machines.spare_count > 0)
-        fprintf(to, ", or of %d machine%s", machines.spare_count, plural((unsigned)machines.spare_count));
+    const int machine_count = summary->machines.spare_count;
+    if (summary->machines.is_shared && machine_count > 0)
+        fprintf(to, ", or of %d machine%s", machine_count, plural((unsigned)machine_count));
     if (spare_count > 0 && rack)
         fprintf(to, ", but not of rack %s", rack);
-    else if (spare_count > 0 && machines.spare_count == 0)
+    else if (spare_count > 0 && machine_count == 0)
         fputs(", but not of a whole machine", to);
     if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
         fprintf(to, "; %s shards: %u", word, summary->health_counts[HEALTH_STOPPED]);
@@ -241,27 +240,6 @@ static void print_unready_pools(FILE *to, const struct map *map)
                     pool->pool.name);
 }
 
-static void print_pool_and_shards(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
-{
-    const bool is_founded = shards_founded_map(&next->view->shards) != NULL;
-    const struct pool_summary summary = pool_summarize(next->view, first);
-    if (!is_founded && (is_verbose || has_few_runs(next->view, first))) {
-        print_runs(to, next, first, "");
-        print_usage(to, &summary);
-        return;
-    }
-    const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
-    print_pool(to, next->view, first, &summary);
-    print_usage(to, &summary);
-    print_garbage(to, &summary);
-    if (is_verbose)
-        print_runs(to, next, first, "  ");
-    else
-        print_worst_runs(to, next, first, &summary);
-    if (!is_founded && pending_count > 0)
-        fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
-}
-
 /* Any edit also spreads the map's own pool. */
 static void print_spreading(FILE *to, const struct map *map, const struct map_pool *pool)
 {
@@ -282,20 +260,42 @@ static void print_spreading(FILE *to, const struct map *map, const struct map_po
     fputs(count > 0 ? "\n" : " all\n", to);
 }
 
-static void print_fatal_machine(FILE *to, const struct cluster_view *view, const struct shard *first)
+static void print_fatal_machine(FILE *to, const struct map *map, const struct pool_summary *summary)
 {
-    const struct map *map = view->shards.map;
-    const struct map_pool *pool = map_pool_of_shard(map, first->shard);
-    const struct machine_health machines = machine_health_of_pool(view, first);
+    const struct map_pool *pool = map_pool_of_shard(map, summary->pool.shard_first);
+    const bool is_own = summary->pool.shard_first == MAP_SHARD;
     char wanted[ADDRESS_BYTES_MAX + 1];
-    if (!machines.fatal[0])
+    if (!summary->machines.fatal[0])
         return;
-    fprintf(to, "  warning: the loss of machine %s would stop %s%s; ", machines.fatal,
-            first->shard == MAP_SHARD ? "the map" : "pool ", first->shard == MAP_SHARD ? "" : pool->pool.name);
+    fprintf(to, "  warning: the loss of machine %s would stop %s%s; ", summary->machines.fatal,
+            is_own ? "the map" : "pool ", is_own ? "" : pool->pool.name);
     if (pool->shards && !domains_fatal_machine(map, pool, wanted))
         fputs("that ends with the rebalancing\n", to);
     else
         print_spreading(to, map, pool);
+}
+
+static void print_pool_and_shards(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
+{
+    const bool is_founded = shards_founded_map(&next->view->shards) != NULL;
+    const struct pool_summary summary = pool_summarize(next->view, first);
+    if (!is_founded && (is_verbose || has_few_runs(next->view, first))) {
+        print_runs(to, next, first, "");
+        print_fatal_machine(to, next->view->shards.map, &summary);
+        print_usage(to, &summary);
+        return;
+    }
+    const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
+    print_pool(to, next->view, first, &summary);
+    print_fatal_machine(to, next->view->shards.map, &summary);
+    print_usage(to, &summary);
+    print_garbage(to, &summary);
+    if (is_verbose)
+        print_runs(to, next, first, "  ");
+    else
+        print_worst_runs(to, next, first, &summary);
+    if (!is_founded && pending_count > 0)
+        fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
 }
 
 /* Any host may be the one that has to do it. */
@@ -318,15 +318,12 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
     const struct shards *shards = &next->view->shards;
     const struct shard *own = shards_find(shards, MAP_SHARD);
     for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
-        if (first->is_selected && first != own) {
+        if (first->is_selected && first != own)
             print_pool_and_shards(to, next, first, is_verbose);
-            print_fatal_machine(to, next->view, first);
-        }
     if (!own || !own->is_selected)
         return;
     print_unready_pools(to, shards->map);
     print_pool_and_shards(to, next, own, is_verbose);
-    print_fatal_machine(to, next->view, own);
     const struct pool *stronger = shards_find_stronger_than_map(shards);
     if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code)) {
         fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
@@ -407,7 +404,7 @@ static void print_pool_json(struct json_writer *json, const struct cluster_view 
     json_string(json, "health", health_json_name(summary.health));
     json_int(json, "read_tolerance", summary.read_spare_count);
     json_int(json, "write_tolerance", summary.write_spare_count);
-    json_int(json, "machine_tolerance", machine_health_of_pool(view, first).spare_count);
+    json_int(json, "machine_tolerance", summary.machines.spare_count);
     json_bool(json, "transactional", pool.kind >= POOL_TRANSACTIONAL);
     tombstones_print_json(json, "tombstones", view, first);
     json_bool(json, "objects", pool.kind == POOL_OBJECTS);

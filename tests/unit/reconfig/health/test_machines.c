@@ -20,6 +20,16 @@ static void put_on(unsigned member, const char *machine)
     memcpy(reported.hosts[member].address, reported.shards[0].current.members[member].address, ADDRESS_BYTES_MAX);
 }
 
+static struct machine_health judge(void)
+{
+    struct machine_health all = {.spare_count = MEMBER_COUNT_MAX};
+    for (const struct shard *shard = reported.shards; shard < reported.shards + REPORTED_SHARD_COUNT; shard++) {
+        const struct shard_health health = shard_health(shard, reported.hosts, reported.view.host_count, NULL, 0);
+        machine_health_add(&all, shard, &health);
+    }
+    return all;
+}
+
 /* One less than the fewest machines whose loss stops the shard. */
 static int try_all_losses(const unsigned *machine_of)
 {
@@ -53,7 +63,7 @@ static void the_tolerance_is_exact_for_each_layout_with_up_to_three_hosts_down(v
                 put_on(i, names[machine_of[i]]);
                 reported.hosts[i].is_up = i >= (variant & 3);
             }
-            assert_int_equal(machine_health_of_pool(&reported.view, reported.shards).spare_count,
+            assert_int_equal(judge().spare_count,
                              try_all_losses(machine_of));
         }
     }
@@ -73,7 +83,7 @@ static void a_machine_is_the_name_in_an_address_unless_that_is_of_loopback(void 
         put_on(0, "other");
         put_on(1, cases[i].first);
         put_on(2, cases[i].second);
-        const struct machine_health health = machine_health_of_pool(&reported.view, reported.shards);
+        const struct machine_health health = judge();
         assert_string_equal(health.fatal, cases[i].fatal);
         assert_int_equal(health.spare_count, cases[i].fatal[0] ? 0 : 1);
     }
@@ -88,7 +98,7 @@ static void a_pending_configuration_counts_too(void **state)
     shard->pending = shard->current;
     strcpy(shard->pending.members[0].address, "tcp://a:1");
     strcpy(shard->pending.members[1].address, "tcp://a:2");
-    assert_string_equal(machine_health_of_pool(&reported.view, reported.shards).fatal, "a");
+    assert_string_equal(judge().fatal, "a");
 }
 
 int main(void)
