@@ -2,6 +2,7 @@
 
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
@@ -140,6 +141,23 @@ static const char *find_dark_rack(const struct map *map, const struct host_set *
     return NULL;
 }
 
+/* The number of hosts on the largest machine whose hosts are all missing; at least 1. */
+static unsigned count_dark_machine(const struct map *map, const struct host_set *missing)
+{
+    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
+    unsigned counts[HOST_COUNT_MAX] = {0};
+    struct host_set running = {0};
+    unsigned largest = 1;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (host_set_has(missing, i))
+            counts[machines.first[i]]++;
+        else if (map->hosts[i].weight > 0)
+            host_set_add(&running, machines.first[i]);
+    for (unsigned i = 0; i < map->host_count; i++)
+        largest = !host_set_has(&running, i) && counts[i] > largest ? counts[i] : largest;
+    return largest;
+}
+
 /* After a restore, the hosts that were not restored are fenced or empty, and only the rescue may write a map. */
 static bool awaits_rescue(const struct cluster_view *view)
 {
@@ -172,7 +190,8 @@ static bool is_outage(const struct cluster_view *view, char why[REBUILD_WHY_BYTE
     const char *rack = find_dark_rack(map, &missing);
     for (unsigned i = 0; i < view->shards.count; i++)
         lacks_quorum |= view->shards.at[i].error != AREG_OK;
-    if (missing_count > u64_max(1, count / OUTAGE_SHARE))
+    /* The hosts of one machine count as one failure. */
+    if (missing_count + 1 > count_dark_machine(map, &missing) + u64_max(1, count / OUTAGE_SHARE))
         snprintf(why, REBUILD_WHY_BYTES, "%u of %u hosts do not serve, which looks like an outage", missing_count,
                  count);
     else if (rack)
@@ -285,6 +304,16 @@ static bool has_room(const struct cluster_view *view, struct map_edit *edit)
     return true;
 }
 
+static bool keeps_tolerance(struct map_edit *edit)
+{
+    const struct map *edited = edit->map;
+    char why[DOMAINS_WHY_BYTES];
+    for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++)
+        if (map_pool_is_chosen(pool, NULL) && domains_become_fatal(edit->before, edited, pool, why))
+            return map_edit_refuse(edit, "%s", why);
+    return true;
+}
+
 /* The host keeps its slots, and the map takes the incarnation of its new directory. */
 static bool renew_host(const struct cluster_view *view, unsigned position, struct map_edit *edit)
 {
@@ -315,7 +344,7 @@ static bool make_edit(const struct cluster_view *view, const struct host_set *lo
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && !shard->has_pending)
             map_edit_leave_in_place(edit, &shard->current);
-    return map_edit_finish(edit) && has_room(view, edit);
+    return map_edit_finish(edit) && keeps_tolerance(edit) && has_room(view, edit);
 }
 
 /* ---------------------------------------------------------------- the outlook */

@@ -106,8 +106,10 @@ struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
-    struct pool_summary pool = {
-        .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX, .machines.spare_count = MEMBER_COUNT_MAX};
+    struct pool_summary pool = {.pool = *first->pool,
+                                .read_spare_count = MEMBER_COUNT_MAX,
+                                .write_spare_count = MEMBER_COUNT_MAX,
+                                .machines.spare_count = MEMBER_COUNT_MAX};
     for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++) {
         const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
         add_shard(&pool, health);

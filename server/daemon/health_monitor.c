@@ -222,7 +222,8 @@ static void print_pools(FILE *to, const struct cluster *cluster, const struct he
         exposition_family(to, GAUGES[gauge].name, FAMILY_GAUGE, GAUGES[gauge].help);
         for (unsigned i = 0; i < summary->pool_count; i++) {
             const struct pool_summary *pool = &summary->pools[i];
-            const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count, pool->machines.spare_count};
+            const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count,
+                                  pool->machines.spare_count};
             exposition_sample(to, GAUGES[gauge].name,
                               LABELS({"cluster", cluster->name}, {"pool", summary->pools[i].pool.name}), values[gauge]);
         }

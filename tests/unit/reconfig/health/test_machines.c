@@ -63,8 +63,7 @@ static void the_tolerance_is_exact_for_each_layout_with_up_to_three_hosts_down(v
                 put_on(i, names[machine_of[i]]);
                 reported.hosts[i].is_up = i >= (variant & 3);
             }
-            assert_int_equal(judge().spare_count,
-                             try_all_losses(machine_of));
+            assert_int_equal(judge().spare_count, try_all_losses(machine_of));
         }
     }
 }

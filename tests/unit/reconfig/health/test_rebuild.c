@@ -457,6 +457,35 @@ static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **state)
     expect_with_failed("8", "7", "the whole rack d is down");
 }
 
+static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *machines; /* a letter for each host */
+        const char *down;
+        const char *obstacle;
+    } cases[] = {
+        {"aaabbccd", "012", ""},
+        {"aaaabbcd", "012", "3 of 8 hosts do not serve"},
+        {"aabbccdde", "0123", "4 of 9 hosts do not serve"},
+        {"aabbcc", "0", ""},
+        {"aabbcc", "01", "pool default would stop tolerating the loss of machine"},
+        {"abbcc", "0", "pool default would stop tolerating the loss of machine"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        start((unsigned)strlen(cases[i].machines), 3);
+        for (unsigned host = 0; host < bench.view.host_count; host++) {
+            char address[ADDRESS_BYTES_MAX];
+            snprintf(address, sizeof address, "tcp://%c:%u", cases[i].machines[host], 1 + host);
+            assert_true(map_edit_move_host(&bench.edit, &bench.hosts[host].id, address));
+            assert_true(map_edit_set_weight(&bench.edit, &bench.hosts[host].id, 200));
+        }
+        commit();
+        set_down(cases[i].down);
+        expect(cases[i].down, cases[i].obstacle);
+    }
+}
+
 static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused(void **state)
 {
     (void)state;
@@ -736,6 +765,7 @@ int main(void)
         TEST(several_hosts_that_are_more_than_a_quarter_are_an_outage),
         TEST(a_host_without_slots_counts_for_an_outage_only_while_it_leaves),
         TEST(a_rack_of_several_hosts_that_are_all_down_is_an_outage),
+        TEST(a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal),
         TEST(nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused),
         TEST(no_host_gets_more_than_90_percent_full),
         TEST(slots_that_are_still_on_their_way_need_room_too),
