@@ -241,7 +241,7 @@ struct capacity capacity_of(const struct cluster_view *view)
         capacity.used_bytes += u64_min(host->status.used_bytes.value, HOST_BYTES_MAX);
         capacity.free_bytes += u64_min(host->status.free_bytes.value, HOST_BYTES_MAX);
         capacity.fullness = host_fullness(host) > capacity.fullness ? host_fullness(host) : capacity.fullness;
-        if (position < 0 || map->hosts[position].weight == 0)
+        if (position < 0 || map->hosts[position].weight == 0 || host->status.is_fenced)
             continue;
         repair.up[position] = host;
         if (!largest || host->status.used_bytes.value > largest->status.used_bytes.value) {
