@@ -201,11 +201,30 @@ class Packages(unittest.TestCase):
         print(harness.finish(load, 120).stdout.decode())
         self.admin.must("areg-lab check --expect-no-failures /root/load.jsonl")
 
+    def add_and_remove_two_disks(self) -> None:
+        """Their hosts keep running."""
+        machine, addresses = self.hosts[3], {"s6": 7601, "s7": 7602}
+        for name, port in addresses.items():
+            self.admin.must(f"areg-reconfig init-host {name}@{machine.address}:{port} --disk /srv/{name} -o ~/setup")
+            shutil.copytree(self.admin.root / "root/setup" / name, machine.root / "etc/areg" / name)
+            machine.must(f"install -d -o areg -g areg -m 700 /srv/{name}/areg")
+            self.assertNotEqual(machine.run(f"systemctl start aregd@{name}").returncode, 0)
+            machine.must(f"mount -t tmpfs disk /srv/{name}; install -d -o areg -g areg -m 700 /srv/{name}/areg")
+        harness.wait_until(lambda: machine.run("systemctl is-active aregd@s6 aregd@s7").stdout == b"active\n" * 2, 120,
+                           "systemd starts the hosts once their disks are mounted")
+        self.assertIn("no disk is mounted on /srv/s6", machine.must("journalctl -u aregd@s6"))
+        self.assertNotEqual(machine.run("runuser -u nobody cat /etc/areg/s6/host.secret").returncode, 0)
+        self.admin.must("areg-reconfig host add " + " ".join(f"{name}@tcp://{machine.address}:{port}"
+                                                             for name, port in addresses.items()))
+        self.await_health()
+        self.admin.must(f"areg-reconfig ok-to-stop --machine {machine.address}; areg-reconfig host remove s6 s7")
+        machine.must("systemctl restart aregd@s6; systemctl reload aregd@s7")
+
     def purge_and_install_again(self) -> None:
         listing = "find /etc/areg /var/lib/areg /disk -type f ! -name '*.example' -printf '%u %m ' -exec md5sum {} ';'"
         for host in self.hosts:
             host.must("apt-get remove -qy areg-host areg-s3")
-            self.assertEqual(host.run("systemctl is-active aregd areg-s3").stdout, b"inactive\n" * 2)
+            self.assertEqual(host.run("systemctl is-active aregd aregd@s6 areg-s3").stdout, b"inactive\n" * 3)
             before = host.run(listing).stdout.decode()
             self.assertRegex(before, r"(?s)areg 600 .*host\.secret.*areg 600 .*data\.mdb")
             host.must(f"apt-get purge -qy {PACKAGES}")
@@ -235,7 +254,8 @@ class Packages(unittest.TestCase):
         self.start_a_cluster()
         self.start_a_gateway()
         for step in (self.reload_the_gateway, self.back_up, self.rotate_a_key, self.crash_a_host,
-                     self.upgrade_under_load, self.purge_and_install_again, self.damage_a_host):
+                     self.upgrade_under_load, self.add_and_remove_two_disks, self.purge_and_install_again,
+                     self.damage_a_host):
             print(step.__name__, flush=True)
             step()
             self.check_values()
