@@ -34,31 +34,42 @@ unsigned domains_count_with(const struct domains *domains, const uint8_t *member
     return count;
 }
 
-/* A host of such a rack or machine, or NULL. */
-static const struct map_host *find_fatal(const struct map *map, enum domain_kind kind, const struct map_pool *pool)
+/* The racks or machines whose loss stops a shard, each by its first host. */
+struct fatal {
+    struct host_set firsts;
+    unsigned count;
+    const struct map_host *example; /* NULL: there is none */
+};
+
+static struct fatal find_fatal(const struct map *map, enum domain_kind kind, const struct map_pool *pool)
 {
     const struct domains domains = domains_of(map, kind);
     const unsigned n = pool->pool.code.n;
     const unsigned tolerance = code_tolerance(pool->pool.code);
+    struct fatal fatal = {0};
     for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
         for (const uint8_t *member = pool->shards[i].members; member < pool->shards[i].members + n; member++) {
             const unsigned count = domains_count_with(&domains, pool->shards[i].members, n, *member);
-            if (count > 1 && count > tolerance && (kind == DOMAIN_MACHINE || map->hosts[*member].rack[0]))
-                return &map->hosts[*member];
+            const bool is_named = kind == DOMAIN_MACHINE || map->hosts[*member].rack[0];
+            if (count == 1 || count <= tolerance || !is_named || host_set_has(&fatal.firsts, domains.first[*member]))
+                continue;
+            host_set_add(&fatal.firsts, domains.first[*member]);
+            fatal.count++;
+            fatal.example = fatal.example ? fatal.example : &map->hosts[*member];
         }
-    return NULL;
+    return fatal;
 }
 
 const char *domains_fatal_rack(const struct map *map, const struct map_pool *pool)
 {
-    const struct map_host *host = find_fatal(map, DOMAIN_RACK, pool);
+    const struct map_host *host = find_fatal(map, DOMAIN_RACK, pool).example;
     return host ? host->rack : NULL;
 }
 
 const char *domains_fatal_machine(const struct map *map, const struct map_pool *pool,
                                   char machine[ADDRESS_BYTES_MAX + 1])
 {
-    const struct map_host *host = find_fatal(map, DOMAIN_MACHINE, pool);
+    const struct map_host *host = find_fatal(map, DOMAIN_MACHINE, pool).example;
     return host ? address_machine(host->address, machine) : NULL;
 }
 
@@ -68,9 +79,14 @@ bool domains_become_fatal(const struct map *before, const struct map *after, con
     const struct map_pool *former = map_pool_of_shard(before, pool->pool.shard_first);
     char machine[ADDRESS_BYTES_MAX + 1];
     for (enum domain_kind kind = DOMAIN_RACK; former && kind <= DOMAIN_MACHINE; kind++) {
-        const struct map_host *host = find_fatal(after, kind, pool);
-        if (!host || find_fatal(before, kind, former))
+        const struct fatal was = find_fatal(before, kind, former);
+        const struct fatal is = find_fatal(after, kind, pool);
+        if (is.count <= was.count)
             continue;
+        unsigned first = 0;
+        while (!host_set_has(&is.firsts, first) || host_set_has(&was.firsts, first))
+            first++;
+        const struct map_host *host = &after->hosts[first];
         snprintf(why, DOMAINS_WHY_BYTES, "pool %s would stop tolerating the loss of %s %s", pool->pool.name,
                  kind == DOMAIN_RACK ? "rack" : "machine",
                  kind == DOMAIN_RACK ? host->rack : address_machine(host->address, machine));

@@ -26,7 +26,7 @@ const char *domains_fatal_rack(const struct map *map, const struct map_pool *poo
 const char *domains_fatal_machine(const struct map *map, const struct map_pool *pool,
                                   char machine[ADDRESS_BYTES_MAX + 1]);
 enum { DOMAINS_WHY_BYTES = POOL_NAME_BYTES_MAX + ADDRESS_BYTES_MAX + 64 };
-/** Whether an edit makes the loss of a rack or machine fatal for this pool of `after`. Then `why` says so. */
+/** Whether an edit makes the loss of more racks or machines fatal for this pool of `after`. Then `why` names one. */
 bool domains_become_fatal(const struct map *before, const struct map *after, const struct map_pool *pool,
                           char why[DOMAINS_WHY_BYTES]);
 /** Whether the hosts of a pool, without the `absent` ones, allow a shard of this code that tolerates a lost domain. */

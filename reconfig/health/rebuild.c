@@ -428,20 +428,29 @@ bool rebuild_is_duty_of(const struct map *map, const struct host_id *id)
            map_pool_slot_count(map_pool_of_shard(map, MAP_SHARD), (unsigned)position) > 0;
 }
 
-/* Watch these hosts, and forget all others. Returns those whose time is over. */
+/*
+ * Watch these hosts, and forget all others. Returns those whose time is over. A host's time begins anew if it comes
+ * back empty, since its volume may be mounted late. It also does when another host of its machine returns, as after a
+ * boot.
+ */
 static struct host_set note_down(struct rebuild_watch *watch, const struct map *map, const struct host_set *down,
-                                 uint64_t now_ns)
+                                 const struct host_set *empty, uint64_t now_ns)
 {
     const struct rebuild_watch before = *watch;
+    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
+    unsigned mate_counts[HOST_COUNT_MAX] = {0};
     struct host_set due = {0};
     watch->count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        mate_counts[machines.first[i]] += host_set_has(down, i);
     for (unsigned i = 0; i < map->host_count; i++) {
         if (!host_set_has(down, i))
             continue;
         struct down_host *host = &watch->hosts[watch->count++];
-        *host = (struct down_host){map->hosts[i].id, now_ns};
+        *host = (struct down_host){map->hosts[i].id, now_ns, host_set_has(empty, i), mate_counts[machines.first[i]]};
         for (const struct down_host *known = before.hosts; known < before.hosts + before.count; known++)
-            if (host_id_equal(&known->id, &host->id))
+            if (host_id_equal(&known->id, &host->id) && known->is_empty == host->is_empty &&
+                known->mate_count <= host->mate_count)
                 host->since_ns = known->since_ns;
         if (now_ns - host->since_ns >= map_rebuild_after_s(map) * SECOND)
             host_set_add(&due, i);
@@ -460,10 +469,17 @@ static void sign(struct map *edited, const struct rebuild_outlook *outlook, cons
     snprintf(edited->author, sizeof edited->author, "%s", is_in_place ? REBUILD_IN_PLACE_AUTHOR : REBUILD_AUTHOR);
     snprintf(edited->reason, sizeof edited->reason, "%s for %s, and %s:", is_in_place ? "without its data" : cause,
              units_print_age(map_rebuild_after_s(edited), time), is_in_place ? "rebuilt in place" : "removed");
-    for (unsigned i = 0; i < edited->host_count; i++)
-        if (host_set_has(lost, i))
-            text_append(edited->reason, sizeof edited->reason, " %s@%s", edited->hosts[i].id.text,
-                        edited->hosts[i].address);
+    unsigned left_count = 0;
+    for (unsigned i = 0; i < edited->host_count; i++) {
+        const struct map_host *host = &edited->hosts[i];
+        const size_t bytes = strlen(edited->reason) + strlen(host->id.text) + strlen(host->address);
+        if (host_set_has(lost, i) && bytes + sizeof " @ and 256 more" > sizeof edited->reason)
+            left_count++;
+        else if (host_set_has(lost, i))
+            text_append(edited->reason, sizeof edited->reason, " %s@%s", host->id.text, host->address);
+    }
+    if (left_count > 0)
+        text_append(edited->reason, sizeof edited->reason, " and %u more", left_count);
 }
 
 /*
@@ -506,7 +522,8 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
     /* So does an empty host after its wait: an admin may be mounting one disk after the other. */
     const bool may_renew = outlook.empty_count > 0 && !must_stay_empty(view, &outlook);
     const struct host_set watched = may_renew ? either(removable, outlook.empty) : removable;
-    const struct host_set due = note_down(watch, view->shards.map, &watched, port_now_ns(inquiry->port));
+    const struct host_set due =
+        note_down(watch, view->shards.map, &watched, &outlook.empty, port_now_ns(inquiry->port));
     if (!rebuild_lost(inquiry, view, &outlook, common(due, outlook.empty), news))
         rebuild_lost(inquiry, view, &outlook, common(due, removable), news);
 }

@@ -47,6 +47,8 @@ struct rebuild_watch {
     struct down_host {
         struct host_id id;
         uint64_t since_ns;
+        bool is_empty;
+        unsigned mate_count; /* the watched hosts of its machine */
     } hosts[HOST_COUNT_MAX];
 };
 

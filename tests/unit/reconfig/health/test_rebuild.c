@@ -457,6 +457,64 @@ static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **state)
     expect_with_failed("8", "7", "the whole rack d is down");
 }
 
+/* A letter for each host. All pools are placed anew. */
+static void start_on(const char *machines)
+{
+    start((unsigned)strlen(machines), 3);
+    for (unsigned host = 0; host < bench.view.host_count; host++) {
+        char address[ADDRESS_BYTES_MAX];
+        snprintf(address, sizeof address, "tcp://%c.%s.%s:%u", machines[host], "a-long-name-of-a-rack.in-a-long-row",
+                 "of-a-hall.of-a-site.example", 1 + host);
+        assert_true(map_edit_move_host(&bench.edit, &bench.hosts[host].id, address));
+        assert_true(map_edit_set_weight(&bench.edit, &bench.hosts[host].id, 200));
+    }
+    commit();
+}
+
+static void the_hosts_of_a_machine_that_boots_get_their_whole_time_again(void **state)
+{
+    (void)state;
+    start_on("aaabbcc");
+    set_down("012");
+    assert_string_equal(round_after(0), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), "");
+    set_down("2");
+    assert_string_equal(round_after(SECOND), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), "2");
+}
+
+static void a_host_that_comes_back_empty_gets_its_whole_time_again(void **state)
+{
+    (void)state;
+    start(3, 3);
+    set_down("2");
+    assert_string_equal(round_after(0), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), "");
+    set_down("");
+    bench.hosts[2].hello.incarnation = 2;
+    assert_string_equal(round_after(SECOND), "");
+    assert_string_equal(round_after(AFTER_S * SECOND), "c");
+}
+
+static void the_reason_names_only_whole_addresses_and_counts_the_others(void **state)
+{
+    (void)state;
+    start_on("aaaabcd");
+    set_down("0123");
+    expect("0123", "");
+    assert_string_equal(strrchr(bench.written->reason, ':'), ":2 and 2 more");
+}
+
+static void a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one(void **state)
+{
+    (void)state;
+    start_on("aabbcc");
+    memcpy(bench.edit.map->pools[0].shards[0].members, (uint8_t[]){0, 1, 2}, 3);
+    commit();
+    set_down("45");
+    expect("45", "pool default would stop tolerating the loss of machine b.");
+}
+
 static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal(void **state)
 {
     (void)state;
@@ -473,14 +531,7 @@ static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_
         {"abbcc", "0", "pool default would stop tolerating the loss of machine"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        start((unsigned)strlen(cases[i].machines), 3);
-        for (unsigned host = 0; host < bench.view.host_count; host++) {
-            char address[ADDRESS_BYTES_MAX];
-            snprintf(address, sizeof address, "tcp://%c:%u", cases[i].machines[host], 1 + host);
-            assert_true(map_edit_move_host(&bench.edit, &bench.hosts[host].id, address));
-            assert_true(map_edit_set_weight(&bench.edit, &bench.hosts[host].id, 200));
-        }
-        commit();
+        start_on(cases[i].machines);
         set_down(cases[i].down);
         expect(cases[i].down, cases[i].obstacle);
     }
@@ -765,6 +816,10 @@ int main(void)
         TEST(several_hosts_that_are_more_than_a_quarter_are_an_outage),
         TEST(a_host_without_slots_counts_for_an_outage_only_while_it_leaves),
         TEST(a_rack_of_several_hosts_that_are_all_down_is_an_outage),
+        TEST(the_hosts_of_a_machine_that_boots_get_their_whole_time_again),
+        TEST(a_host_that_comes_back_empty_gets_its_whole_time_again),
+        TEST(the_reason_names_only_whole_addresses_and_counts_the_others),
+        TEST(a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one),
         TEST(a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal),
         TEST(nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused),
         TEST(no_host_gets_more_than_90_percent_full),
