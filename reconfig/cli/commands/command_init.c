@@ -393,7 +393,8 @@ const struct command command_init = {
         "read admin/s3.sh, which sets the variables of AWS clients and of the rclone remote \"areg\". Older AWS\n"
         "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
         "With --disks, each HOST is a machine, whose hosts take consecutive ports, and the ids ID-1, ID-2, ... if\n"
-        "an ID is given. The service aregd@ID runs each, with its data in DISK/areg. DISK must be mounted.\n\n"
+        "an ID is given. The service aregd@ID runs each, with its data in DISK/areg. DISK must be mounted.\n"
+        "From three machines on, the default code counts machines instead of hosts.\n\n"
         "Other hosts on a shared machine, and those on a loopback address, have no service. They keep their data in\n"
         "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
     .examples = "  areg-reconfig init --transactional --s3 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"

@@ -213,10 +213,12 @@ static struct code default_code(unsigned host_count)
     return code_plain(n, n > 2 * tolerance ? n - 2 * tolerance : 1);
 }
 
-static enum areg_error choose_code(const char *text, unsigned host_count, struct code *code, char why[WHY_TEXT_BYTES])
+/* With disks, the default code has one member on each machine, if there are enough machines to tolerate a loss. */
+static enum areg_error choose_code(const char *text, unsigned host_count, unsigned disk_count, struct code *code,
+                                   char why[WHY_TEXT_BYTES])
 {
     char fitting[CODE_TEXT_BYTES];
-    *code = default_code(host_count);
+    *code = default_code(disk_count > 0 && host_count >= 3 * disk_count ? host_count / disk_count : host_count);
     code_print(*code, fitting);
     if (text && code_parse(text, code) != AREG_OK)
         return why_fail(why, AREG_EINVAL, "a code is " CODE_FORMS " (with ec, K > M > 0), like %s, not \"%.40s\"",
@@ -477,7 +479,7 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
     struct disks disks = {0};
     if (read_disks(wish, &disks, why) || read_words(cluster, wish, &code_text, why) ||
         (disks.count > 0 && multiply_hosts(setup, &disks, why)) ||
-        choose_code(code_text, cluster->host_count, &code, why) || add_pools(cluster, wish, code, why) ||
+        choose_code(code_text, cluster->host_count, disks.count, &code, why) || add_pools(cluster, wish, code, why) ||
         place_hosts(setup, 0, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
         (wish->has_gateway && add_gateway(setup, why)))
         return AREG_EINVAL;

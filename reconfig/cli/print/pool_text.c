@@ -11,6 +11,7 @@
 #include "reconfig/cli/print/tombstone_text.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/summary.h"
+#include "reconfig/placement/map_edit.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -240,23 +241,43 @@ static void print_unready_pools(FILE *to, const struct map *map)
                     pool->pool.name);
 }
 
+/* Whether `pool set --on` for `edited` would end a fatal machine of `pool`. Before the founding, racks are ignored. */
+static bool would_spread(const struct map *map, const struct map_pool *pool, const struct map_pool *edited,
+                         const struct host_id *ids, unsigned id_count)
+{
+    struct map_edit edit;
+    char machine[ADDRESS_BYTES_MAX + 1];
+    if (!pool->shards) {
+        const struct map_pool on_all = {.is_on_all = true};
+        return id_count == 0 &&
+               domains_can_be_tolerated(map, DOMAIN_MACHINE, &on_all, pool->pool.code, &(struct host_set){0});
+    }
+    const bool is_spread =
+        map_edit_begin(&edit, map) && map_edit_set_hosts(&edit, edited->pool.name, ids, id_count) &&
+        map_edit_finish(&edit) &&
+        !domains_fatal_machine(edit.map, map_pool_of_shard(edit.map, pool->pool.shard_first), machine);
+    map_edit_fini(&edit);
+    return is_spread;
+}
+
 /* Any edit also spreads the map's own pool. */
 static void print_spreading(FILE *to, const struct map *map, const struct map_pool *pool)
 {
-    const struct host_set none = {0};
     const struct map_pool *edited = pool->pool.shard_first == MAP_SHARD ? map->pools : pool;
-    struct map_pool on_all = *pool;
-    on_all.is_on_all = true;
-    const bool has_enough = pool->shards && domains_can_be_tolerated(map, DOMAIN_MACHINE, pool, pool->pool.code, &none);
-    if (!has_enough && !domains_can_be_tolerated(map, DOMAIN_MACHINE, &on_all, pool->pool.code, &none)) {
-        fputs("that takes more machines, or a code that tolerates more failures\n", to);
+    struct host_id ids[HOST_COUNT_MAX];
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (host_set_has(&edited->on, i) && !map->hosts[i].is_leaving)
+            ids[count++] = map->hosts[i].id;
+    if (count > 0 && !would_spread(map, pool, edited, ids, count))
+        count = 0;
+    if (count == 0 && !would_spread(map, pool, edited, NULL, 0)) {
+        fputs("that takes more machines, racks of more equal size, or a code that tolerates more failures\n", to);
         return;
     }
     fprintf(to, "to spread it, run: areg-reconfig pool set %s --on", edited->pool.name);
-    unsigned count = 0;
-    for (unsigned i = 0; has_enough && !edited->is_on_all && i < map->host_count; i++)
-        if (host_set_has(&edited->on, i) && !map->hosts[i].is_leaving)
-            fprintf(to, "%s%s", count++ ? "," : " ", map->hosts[i].id.text);
+    for (unsigned i = 0; i < count; i++)
+        fprintf(to, "%s%s", i > 0 ? "," : " ", ids[i].text);
     fputs(count > 0 ? "\n" : " all\n", to);
 }
 

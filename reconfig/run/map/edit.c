@@ -31,6 +31,17 @@ static bool is_newcomer(const struct edit *edit, const struct host_id *id)
     return false;
 }
 
+/* Otherwise a further disk would count as a rack of its own, and crowd its machine. */
+static void take_rack_of_machine(const struct map *map, struct map_host *host)
+{
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    if (!address_machine(host->address, machines[0])[0])
+        return;
+    for (const struct map_host *other = map->hosts; other < map->hosts + map->host_count && !host->rack[0]; other++)
+        if (strcmp(address_machine(other->address, machines[1]), machines[0]) == 0)
+            memcpy(host->rack, other->rack, sizeof host->rack);
+}
+
 /* Fill in what the command has left out. */
 static enum exit_code complete_newcomer(const struct edit *edit, struct map_host *host)
 {
@@ -45,6 +56,8 @@ static enum exit_code complete_newcomer(const struct edit *edit, struct map_host
                sizeof host->address);
     if (!host->rack[0] && known < 0 && first >= 0)
         memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
+    if (!host->rack[0] && known < 0)
+        take_rack_of_machine(edit->base, host);
     if (host->weight == 0 && known >= 0)
         host->weight = edit->made.map->hosts[known].weight;
     if (address_scope(host->address) == ADDRESS_LOOPBACK &&

@@ -148,6 +148,9 @@ class Init(unittest.TestCase):
         for setting in ('data = "/srv/b c/areg";', 'mount = "/srv/b c";', 'memory = "256 MiB";', '"127.0.0.1:9601"'):
             self.assertIn(setting, (self.setup / "s6/aregd.conf").read_text())
 
+    def test_with_disks_the_default_code_tolerates_the_loss_of_a_machine(self) -> None:
+        self.assertEqual(self.init("--disks", "/a,/b,/c,/d", "db1", "db2", "db3").stderr, b"")
+
     def test_a_mistake_is_explained_and_writes_nothing(self) -> None:
         for words, message in (
             (["db1", "db1"], "different ports"), (["root@db1", "root@db2"], "both have the id root"),
