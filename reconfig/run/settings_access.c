@@ -51,7 +51,7 @@ bool view_shows_settings(const struct cluster_view *view)
     return false;
 }
 
-/* Make the edit unless it is only a plan, and report what it does to these settings. */
+/* Report how the edit changes the `present` settings. Write it, too, unless the command is a plan. */
 static enum exit_code edit_and_report(const struct admin *admin, const struct cluster_settings *present,
                                       struct settings_edit edit, bool is_plan)
 {

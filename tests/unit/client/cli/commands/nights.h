@@ -32,7 +32,7 @@ enum { TEXT_BYTES = 8192 };
 
 static FILE *usual_stderr;
 
-/** The cluster, and what is wrong with it tonight. */
+/** The report that the next export gets from the cluster. Tests put their faults here. */
 static struct areg_backup_report cluster;
 static struct trouble {
     enum areg_error error;       /* of each export */
