@@ -32,6 +32,11 @@ groups:
           max by (cluster, pool) (
             areg_cluster_pool_write_tolerance and on (job, instance) instance:areg_cluster_members_up:best
           )
+      - record: pool:areg_cluster_pool_machine_tolerance:max
+        expr: |
+          max by (cluster, pool) (
+            areg_cluster_pool_machine_tolerance and on (job, instance) instance:areg_cluster_members_up:best
+          )
       - record: pool:areg_cluster_pool_changes:max
         expr: |
           max by (cluster, pool, state) (
@@ -61,6 +66,11 @@ groups:
         expr: |
           max by (cluster, member, problem) (
             areg_cluster_member_problem and on (job, instance) instance:areg_cluster_members_up:best
+          )
+      - record: member:areg_cluster_member_slow:max
+        expr: |
+          max by (cluster, member, cause) (
+            areg_cluster_member_slow and on (job, instance) instance:areg_cluster_members_up:best
           )
 
       # Lost values and a stuck change also count as unavailable, but have alerts of their own.
@@ -175,6 +185,23 @@ groups:
             The other hosts lack {{ $value | humanize1024 }}B for its data. Add a host, or delete registers.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#shortfall
 
+      # A pool that tolerates no host failure is at risk, and one with too few machines cannot do better.
+      - alert: AregMachineLossFatal
+        expr: |
+          pool:areg_cluster_pool_machine_tolerance:max == 0
+          and pool:areg_cluster_pool_read_tolerance:max > 0
+          and pool:areg_cluster_pool_write_tolerance:max > 0
+          and on (cluster, pool) areg_cluster_pool_has_enough_machines == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The loss of one machine would stop pool {{ $labels.pool }} of cluster {{ $labels.cluster }}
+          description: >-
+            Too many members of a shard share a machine, or a member on another machine has a problem. "areg-reconfig
+            status" names the command that spreads the pool, or that member.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#one-machine
+
       - alert: AregHostRemoved
         expr: |
           time() - max by (cluster) (
@@ -227,6 +254,18 @@ groups:
             A commit hangs, so it stores nothing. Check its disk; if the disk has failed, stop the host and replace
             it.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#stalled
+
+      - alert: AregMemberSlow
+        expr: member:areg_cluster_member_slow:max
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.member }} of cluster {{ $labels.cluster }} is slow
+          description: >-
+            It answers several times later than its peers. Check its {{ $labels.cause }}; "areg-reconfig status" shows
+            the times.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#slow
 
       - alert: AregMemberDenied
         expr: member:areg_cluster_member_problem:max{problem="denied"}

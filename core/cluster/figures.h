@@ -27,6 +27,8 @@
 #define FIGURE_COMMIT_P50_US "writer.commit_p50_us"
 #define FIGURE_COMMIT_P99_US "writer.commit_p99_us"
 #define FIGURE_BATCH_AGE_US "writer.batch_age_us"
+#define FIGURE_RECENT_COMMIT_US "writer.recent_commit_us"
+#define FIGURE_RECENT_ROUND_TRIP_US "net.recent_round_trip_us"
 #define FIGURE_GETS "service.gets"
 #define FIGURE_BYTES_IN "net.bytes_in"
 #define FIGURE_BYTES_OUT "net.bytes_out"

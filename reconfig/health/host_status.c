@@ -73,6 +73,8 @@ static const struct row ROWS[] = {
     {FIGURE_COMMIT_P50_US, ROW_NUMBER, AT(status.commit_p50_us), NULL},
     {FIGURE_COMMIT_P99_US, ROW_NUMBER, AT(status.commit_p99_us), NULL},
     {FIGURE_BATCH_AGE_US, ROW_NUMBER, AT(status.batch_age_us), NULL},
+    {FIGURE_RECENT_COMMIT_US, ROW_NUMBER, AT(status.recent_commit_us), NULL},
+    {FIGURE_RECENT_ROUND_TRIP_US, ROW_NUMBER, AT(status.recent_round_trip_us), NULL},
     {FIGURE_READ_US, ROW_LIST, AT(status.read_latencies), NULL},
     {FIGURE_WRITE_US, ROW_LIST, AT(status.write_latencies), NULL},
     {FIGURE_COMMIT_US, ROW_LIST, AT(status.commit_latencies), NULL},

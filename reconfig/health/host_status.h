@@ -70,6 +70,8 @@ struct host_status {
     struct status_number commit_p50_us;
     struct status_number commit_p99_us;
     struct status_number batch_age_us; /* of the commit that is under way */
+    struct status_number recent_commit_us;
+    struct status_number recent_round_trip_us; /* to the other hosts */
     struct json_field read_latencies;
     struct json_field write_latencies;
     struct json_field commit_latencies;

@@ -1,6 +1,7 @@
 #include "reconfig/health/hosts.h"
 
 #include "client/engine/moved.h"
+#include "core/base/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,9 @@
 /* A host that has just started serves nothing until its peers confirm that they know no other host with its id. Allow
  * this much time for that, unless the host already reports that it has lost its disk. */
 #define STARTED_NS UINT64_C(3000000000)
+
+/* A slow host takes so many times as long as a peer, and so much longer. Writes with `ec` wait as long for a member. */
+enum { SLOW_FACTOR = 4, SLOW_MARGIN_US = 20000 };
 
 struct host_asked host_query(const struct host_id *id, const char *address, enum direct_wait wait)
 {
@@ -388,4 +392,51 @@ enum member_state map_host_state(const struct map *map, unsigned position, const
     const bool lacks_data =
         host && (host_is_foreign(host, map->cluster) || (member.incarnation == 0 && host->status.has_lost_data));
     return judge_host(host, &member, map->cluster, lacks_data ? REPLY_UNKNOWN_CONFIG : REPLY_OK);
+}
+
+/* ---------------------------------------------------------------- slow hosts */
+
+const char *slow_cause_name(enum slow_cause cause)
+{
+    static const char *const NAMES[] = {[SLOW_NONE] = "none", [SLOW_DISK] = "disk", [SLOW_NETWORK] = "network"};
+    return NAMES[cause];
+}
+
+/* Unknown for a host that does not serve: its figures are old, or those of other work. */
+static struct status_number recent_time_of(const struct host_asked *host, enum slow_cause cause)
+{
+    if (host->status.has_lost_data ||
+        judge_host(host, &(struct member){.id = host->id}, host->status.genesis, REPLY_OK) != MEMBER_UP)
+        return (struct status_number){0};
+    return cause == SLOW_DISK ? host->status.recent_commit_us : host->status.recent_round_trip_us;
+}
+
+/* Hosts of different pools may have different kinds of disks on purpose. */
+static bool share_shard(const struct host_asked *a, const struct host_asked *b)
+{
+    for (size_t i = 0; i < sizeof a->apart / sizeof a->apart[0]; i++)
+        if ((a->apart[i] | b->apart[i]) != UINT64_MAX)
+            return true;
+    return false;
+}
+
+struct slowness host_slowness(const struct host_asked *hosts, unsigned host_count, const struct host_asked *host)
+{
+    for (enum slow_cause cause = SLOW_DISK; cause <= SLOW_NETWORK; cause++) {
+        struct slowness slowness = {.cause = cause, .own_us = recent_time_of(host, cause).value};
+        int lead = 0; /* of the much faster peers over the others */
+        for (const struct host_asked *peer = hosts; peer < hosts + host_count && slowness.own_us >= SLOW_MARGIN_US;
+             peer++) {
+            const struct status_number time = recent_time_of(peer, cause);
+            if (peer == host || !time.is_known || !share_shard(host, peer))
+                continue;
+            const bool is_faster =
+                time.value <= u64_min(slowness.own_us / SLOW_FACTOR, slowness.own_us - SLOW_MARGIN_US);
+            slowness.peers_us = u64_max(slowness.peers_us, is_faster ? time.value : 0);
+            lead += is_faster ? 1 : -1;
+        }
+        if (lead > 0)
+            return slowness;
+    }
+    return (struct slowness){0};
 }

@@ -100,4 +100,19 @@ enum member_state member_state(const struct config *config, unsigned member_inde
 /** The same for the host at this position of the map. With the incarnation that the map wants, it counts as up. */
 enum member_state map_host_state(const struct map *map, unsigned position, const struct host_asked *host);
 
+enum slow_cause { SLOW_NONE, SLOW_DISK, SLOW_NETWORK };
+/** "disk". */
+const char *slow_cause_name(enum slow_cause cause);
+
+struct slowness {
+    enum slow_cause cause;
+    uint64_t own_us;   /* the host's usual commit, or its usual round trip to other hosts */
+    uint64_t peers_us; /* most of its peers need at most this */
+};
+/**
+ * Whether a host that serves has recently been several times slower than most of its peers: the `hosts` that share a
+ * shard with it, serve, and report the same figure. This is only a warning: no tolerance and no rebuild depends on it.
+ */
+struct slowness host_slowness(const struct host_asked *hosts, unsigned host_count, const struct host_asked *host);
+
 #endif

@@ -1,5 +1,6 @@
 #include "reconfig/health/summary.h"
 
+#include "core/cluster/domains.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/census.h"
 #include "reconfig/health/findings.h"
@@ -18,6 +19,8 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
     struct member_summary member = {
         .id = host->id,
         .is_up = state == MEMBER_UP,
+        .slow_cause = host_slowness(view->hosts, view->host_count, host).cause,
+        .hollow_count = lack.hollow_count,
         .has_problem = {
             [PROBLEM_NEW_ADDRESS] = host->new_address != NULL,
             [PROBLEM_CANNOT_REACH] = is_cut,
@@ -103,6 +106,14 @@ struct usage usage_of(const struct cluster_view *view, const struct pool *pool)
     return usage;
 }
 
+/* Any host of the map counts, since one command lets a pool use it. */
+static bool has_enough_machines(const struct map *map, const struct shard *first)
+{
+    const struct map_pool on_all = {.is_on_all = true};
+    const struct code code = first->has_current ? first->current.code : first->pool->code;
+    return map && domains_can_be_tolerated(map, DOMAIN_MACHINE, &on_all, code, &(struct host_set){0});
+}
+
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
@@ -117,6 +128,7 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
     }
     if (first->shard == MAP_SHARD && pool.health == HEALTH_GOOD && shards_find_stronger_than_map(&view->shards))
         pool.health = HEALTH_DEGRADED;
+    pool.has_enough_machines = has_enough_machines(view->shards.map, first);
     if (pool.pool.kind == POOL_OBJECTS)
         pool.garbage = garbage_of(view, first);
     pool.usage = usage_of(view, first->pool);

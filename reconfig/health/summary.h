@@ -10,6 +10,8 @@ struct member_summary {
     struct host_id id;
     bool is_up; /* it serves all its configurations */
     bool has_problem[PROBLEM_COUNT];
+    enum slow_cause slow_cause; /* not among the problems, because it lowers no tolerance */
+    uint64_t hollow_count;      /* its registers with a hollow handoff */
 };
 
 /** What the names of an object pool list. Sizes are those of objects, not of their fragments. */
@@ -38,6 +40,7 @@ struct pool_summary {
     int read_spare_count;
     int write_spare_count;
     struct machine_health machines;
+    bool has_enough_machines;                   /* for a layout that tolerates the loss of any one */
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
     unsigned health_counts[HEALTH_STOPPED + 1];
     struct garbage garbage;

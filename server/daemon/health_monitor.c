@@ -207,6 +207,26 @@ static void print_members(FILE *to, const struct cluster *cluster, const struct 
     print_gauge(to, cluster, "areg_cluster_members_up", "members that serve", up_count);
 }
 
+/* Like problems, these series exist only while they apply, so that a large cluster has few. */
+static void print_member_warnings(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const char SLOW[] = "areg_cluster_member_slow";
+    static const char HOLLOW[] = "areg_cluster_member_hollow_registers";
+    const struct member_summary *end = summary->members + summary->member_count;
+    exposition_family(to, SLOW, FAMILY_GAUGE, "1 while the member is several times slower than its peers");
+    for (const struct member_summary *member = summary->members; member < end; member++)
+        if (member->slow_cause)
+            exposition_sample(to, SLOW,
+                              LABELS({"cluster", cluster->name}, {"member", member->id.text},
+                                     {"cause", slow_cause_name(member->slow_cause)}),
+                              1);
+    exposition_family(to, HOLLOW, FAMILY_GAUGE, "registers with a handoff that the member has had no room for");
+    for (const struct member_summary *member = summary->members; member < end; member++)
+        if (member->hollow_count > 0)
+            exposition_sample(to, HOLLOW, LABELS({"cluster", cluster->name}, {"member", member->id.text}),
+                              (double)member->hollow_count);
+}
+
 static void print_pools(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
 {
     static const struct {
@@ -217,13 +237,14 @@ static void print_pools(FILE *to, const struct cluster *cluster, const struct he
         {"areg_cluster_pool_read_tolerance", "further hosts that may fail before reads stop; -1: no quorum"},
         {"areg_cluster_pool_write_tolerance", "further hosts that may fail before writes stop; -1: no quorum"},
         {"areg_cluster_pool_machine_tolerance", "further machines that may fail before reads or writes stop"},
+        {"areg_cluster_pool_has_enough_machines", "1 if the machines allow a layout that tolerates the loss of one"},
     };
     for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
         exposition_family(to, GAUGES[gauge].name, FAMILY_GAUGE, GAUGES[gauge].help);
         for (unsigned i = 0; i < summary->pool_count; i++) {
             const struct pool_summary *pool = &summary->pools[i];
             const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count,
-                                  pool->machines.spare_count};
+                                  pool->machines.spare_count, pool->has_enough_machines};
             exposition_sample(to, GAUGES[gauge].name,
                               LABELS({"cluster", cluster->name}, {"pool", summary->pools[i].pool.name}), values[gauge]);
         }
@@ -305,6 +326,7 @@ static void print_judgement(FILE *to, const struct health_monitor *monitor)
                 "when hosts have removed a host that was down, if that is the last edit of the map; else 0",
                 (double)summary->rebuilt_ns / 1e9);
     print_members(to, cluster, summary);
+    print_member_warnings(to, cluster, summary);
     print_pools(to, cluster, summary);
     print_changes(to, cluster, summary);
     print_usage(to, cluster, summary);

@@ -5,6 +5,7 @@
 #include "core/os/clock.h"
 #include "net/link/host_release.h"
 #include "net/socket/dealers.h"
+#include "server/daemon/recent.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -42,6 +43,7 @@ struct heartbeat_driver {
     enum fence_state logged_state;
     bool has_logged_wait;
     struct allow_driver allow;
+    struct recent round_trips;
     struct connection connections[DEALER_COUNT_MAX];
 };
 
@@ -107,6 +109,14 @@ void heartbeat_driver_allow_status(struct heartbeat_driver *driver, struct allow
     heartbeat_unlock(driver);
 }
 
+int64_t heartbeat_driver_round_trip_us(struct heartbeat_driver *driver)
+{
+    heartbeat_lock(driver);
+    const int64_t usual_us = recent_usual_us(&driver->round_trips, clock_now_ns());
+    pthread_mutex_unlock(&driver->lock);
+    return usual_us;
+}
+
 /* ---------------------------------------------------------------- connections; the lock is held */
 
 /** A contact keeps the address that its configuration names, because status reports it under that one. */
@@ -148,6 +158,8 @@ static void take_packet(struct heartbeat_driver *driver, struct connection *conn
     const bool is_readable = contact && contact->is_up &&
                              host_release_screen(&connection->release, packet) == AREG_OK &&
                              packet_open(&reader, packet, &version) == AREG_OK;
+    if (is_readable && contact->asked_ns != 0)
+        recent_add(&driver->round_trips, contact->asked_ns, clock_now_ns());
     while (is_readable && packet_next_reply(&reader, &reply) == AREG_OK)
         if (heartbeat_receive(driver->host->heartbeat, clock_now_ns(), contact, &reply, &note))
             work_queue_offer_note(driver->jobs, &note);

@@ -33,6 +33,8 @@ bool heartbeat_driver_admits(struct heartbeat_driver *driver, const struct reque
 void heartbeat_driver_flush(struct heartbeat_driver *driver);
 /** Use this key pair from now on, and merge the file. Only for a host with a key. */
 void heartbeat_driver_reload(struct heartbeat_driver *driver, const struct credentials *credentials);
+/** The usual round trip of the recent beats, as recent_usual_us(). */
+int64_t heartbeat_driver_round_trip_us(struct heartbeat_driver *driver);
 /** Only for a host with a key. */
 void heartbeat_driver_allow_status(struct heartbeat_driver *driver, struct allow_status *status);
 

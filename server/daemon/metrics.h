@@ -12,6 +12,7 @@
 #include "core/cluster/figures.h"
 #include "net/server/tcp_server.h"
 #include "server/daemon/allow_driver.h"
+#include "server/daemon/recent.h"
 #include "server/daemon/refusals.h"
 #include "server/daemon/work.h"
 #include "server/replica/watchers.h"
@@ -29,6 +30,7 @@ struct writer_figures {
     uint64_t batch_count, sweep_count, message_count, full_count, lost_count, failed_count;
     struct histogram commits_us; /* of batches */
     struct latency commits;      /* the same, in the buckets that are reported */
+    struct recent recent_commits;
 };
 
 /** One sample. A text that is NULL is not reported, and a negative number is reported as null. */
@@ -45,13 +47,14 @@ struct metrics {
     struct gate_figures gate;
     struct refusal_figures refusals;
     const char *address, *fence_why, *heard;
+    int64_t recent_round_trip_us;
     /* status.c derives the rest. */
     struct settings settings;
     struct replica_counters replica;
     bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
     bool is_ready, can_decide, can_compact, has_lost_data, has_lost_files, is_restored, can_mend, has_index;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us, now_ns;
-    int64_t scrub_age_s;
+    int64_t scrub_age_s, recent_commit_us;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
     const char *metrics_address, *clock_id;
@@ -211,6 +214,8 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_COMMIT_P50_US, "us", commit_p50_us, "median time of a commit", .series = NO_SERIES),
     GAUGE(FIGURE_COMMIT_P99_US, "us", commit_p99_us, "99th percentile of the time of a commit", .series = NO_SERIES),
     GAUGE("writer.commit_max_us", "us", writer.commits_us.max, "the longest commit"),
+    GAUGE(FIGURE_RECENT_COMMIT_US, "us", recent_commit_us, "median time of a commit in the last 20 seconds that had "
+        "one; `null`: fewer than 6 seconds of the last minute had one; since 0.4.0"),
     GAUGE(FIGURE_BATCH_AGE_US, "us", batch_age_us,
         "time that the present transaction has taken so far; it grows while the disk hangs; since 0.2.0"),
     HISTOGRAM(FIGURE_COMMIT_US, writer.commits, "time of a commit; since 0.2.0"),
@@ -247,6 +252,8 @@ static const struct metric METRICS[] = {
     COUNTER("net.packets_unsent", "", net.packets_unsent, "packets dropped: the other end was gone or too slow"),
     COUNTER(FIGURE_BYTES_IN, "bytes", net.bytes_received, "data received", .series = "net.in"),
     COUNTER(FIGURE_BYTES_OUT, "bytes", net.bytes_sent, "data sent", .series = "net.out"),
+    GAUGE(FIGURE_RECENT_ROUND_TRIP_US, "us", recent_round_trip_us,
+        "like `writer.recent_commit_us`, for the round trips of heartbeats to other hosts; since 0.4.0"),
     GAUGE(FIGURE_SCRUB_IS_RUNNING, "", repair.scrub.figures.is_running, "whether a scrub is reading the fragments"),
     GAUGE(FIGURE_SCRUB_CHECKS_INDEX, "", repair.scrub.checks_index,
         "whether a scrub is at its last step, the check of the store's index"),

@@ -27,6 +27,7 @@ static void derive_process(struct metrics *sample, struct host *host, struct sta
     sample->has_key = host->keyring != NULL;
     sample->is_ready = !readiness_problem(host);
     sample->batch_age_us = host_batch_age_ns(host) / US;
+    sample->recent_commit_us = recent_usual_us(&sample->writer.recent_commits, clock_now_ns());
     sample->clock_id = status_add_text(texts, "%016" PRIx64, clock_id());
     sample->can_mend = host->can_mend;
     sample->has_index = strstr(host->damage, STORE_LOG_DAMAGE) != NULL;

@@ -25,6 +25,7 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
         service_complain(service, "cannot read the figures of the store", AREG_EIO);
     work_queue_figures(service->jobs, &sample->queue);
     writer_figures(service->writer, &sample->writer);
+    sample->recent_round_trip_us = heartbeat_driver_round_trip_us(service->heartbeat);
     if (txn) {
         struct heartbeat *heartbeat = heartbeat_lock(service->heartbeat);
         fence_print_why(heartbeat->fence, fence_why);

@@ -171,6 +171,7 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
         pthread_mutex_lock(&writer->lock);
         histogram_add(&writer->figures.commits_us, (end_ns - begin_ns) / 1000);
         latency_add(&writer->figures.commits, 1, begin_ns, end_ns);
+        recent_add(&writer->figures.recent_commits, begin_ns, end_ns);
         pthread_mutex_unlock(&writer->lock);
         work_queue_note_commit(writer->with.jobs, attempt->jobs, end_ns - attempt->now_ns);
     }

@@ -182,6 +182,7 @@ cluster_test(judgement smoke LONG_WITH_SANITIZER)
 cluster_test(metrics suite)
 cluster_more(metrics long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(prometheus soak ALONE BUILD release)
+cluster_test(slow_hosts suite NO_SANITIZER)
 cluster_test(top suite LONG_WITH_SANITIZER)
 cluster_test(usage smoke NO_SANITIZER)
 

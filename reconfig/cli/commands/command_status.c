@@ -74,7 +74,7 @@ struct host_row {
     char free[UNITS_TEXT_BYTES];
     char rack[HOST_ID_BYTES_MAX + 1];
     char slots[UNITS_TEXT_BYTES];
-    char state[STATE_TEXT_BYTES + 64];
+    char state[STATE_TEXT_BYTES + 80];
     bool is_notable;
 };
 
@@ -109,9 +109,11 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
     const struct host_slots slots = host_slots_of(view, host);
     const bool is_leaving = shards_founded_map(&view->shards) && (!mapped || mapped->is_leaving);
     const bool is_catching_up = findings_lack(view, host).is_catching_up;
+    const bool is_slow = host_slowness(view->hosts, view->host_count, host).cause != SLOW_NONE;
     char state_text[STATE_TEXT_BYTES];
-    *row = (struct host_row){.is_notable = findings.state != MEMBER_UP || findings.is_full || is_catching_up ||
-                                           is_leaving || host_is_nearly_full(host) || host_has_lost_files(host)};
+    *row =
+        (struct host_row){.is_notable = findings.state != MEMBER_UP || findings.is_full || is_catching_up || is_slow ||
+                                        is_leaving || host_is_nearly_full(host) || host_has_lost_files(host)};
     snprintf(row->rack, sizeof row->rack, "%s", mapped && mapped->rack[0] ? mapped->rack : "-");
     snprintf(row->slots, sizeof row->slots, slots.count == slots.wanted_count ? "%u" : "%u -> %u", slots.count,
              slots.wanted_count);
@@ -121,11 +123,11 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
         units_print_bytes(host->status.used_bytes.value, row->used);
     if (host->status.free_bytes.is_known)
         units_print_bytes(host->status.free_bytes.value, row->free);
-    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
+    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
              state_text_of(findings.state, host, rebuilds(admin, next, &host->id), state_text),
              host_has_lost_files(host) ? ", files lost" : "", findings.is_full ? ", full" : "",
-             is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_leaving ? ", leaving" : "",
-             host->status.skips_sync ? ", sync none" : "");
+             is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_slow ? ", slow" : "",
+             is_leaving ? ", leaving" : "", host->status.skips_sync ? ", sync none" : "");
 }
 
 /* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
@@ -228,6 +230,19 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
 
 /* ---------------------------------------------------------------- JSON */
 
+static void print_slowness_json(struct json_writer *json, struct slowness slowness)
+{
+    if (!slowness.cause) {
+        json_null(json, "slow");
+        return;
+    }
+    json_begin_object(json, "slow");
+    json_string(json, "cause", slow_cause_name(slowness.cause));
+    json_uint(json, "own_us", slowness.own_us);
+    json_uint(json, "peers_us", slowness.peers_us);
+    json_end_object(json);
+}
+
 static void print_facts_json(struct json_writer *json, const struct cluster_view *view, const struct host_asked *host,
                              const struct host_findings *findings)
 {
@@ -246,6 +261,7 @@ static void print_facts_json(struct json_writer *json, const struct cluster_view
     json_bool(json, "fenced", findings->state == MEMBER_FENCED);
     json_bool(json, "waiting", findings->state == MEMBER_WAITING);
     json_bool(json, "files_lost", host_has_lost_files(host));
+    print_slowness_json(json, host_slowness(view->hosts, view->host_count, host));
     if (host->status.repair.shards.text)
         lack_print_json(json, "lacks", findings_lack(view, host));
     else

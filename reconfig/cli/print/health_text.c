@@ -1,5 +1,6 @@
 #include "reconfig/cli/print/health_text.h"
 
+#include "core/base/time_units.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
@@ -212,6 +213,20 @@ static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack la
                 id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s");
 }
 
+static void warn_of_slowness(FILE *to, const struct host_asked *host, struct slowness slowness)
+{
+    char own[UNITS_TEXT_BYTES];
+    char peers[UNITS_TEXT_BYTES];
+    if (!slowness.cause)
+        return;
+    const bool is_disk = slowness.cause == SLOW_DISK;
+    fprintf(to, "warning: %s is slow: its %s take %s, and those of most of its peers at most %s\n  %s\n", host->id.text,
+            is_disk ? "commits" : "round trips", units_print_duration(slowness.own_us * US, own),
+            units_print_duration(slowness.peers_us * US, peers),
+            is_disk ? "it still serves; check its disk and what else uses it, and replace the host if it stays slow"
+                    : "it still serves; check its network link, and the load of its machine");
+}
+
 static void warn_of_fence(FILE *to, const struct host_asked *host)
 {
     const char *id = host->id.text;
@@ -331,6 +346,7 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
                     host_has_tombstone_pile(host) ? "drop its tombstones (see below)" : "delete values");
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
         warn_of_cuts(to, view, host);
+        warn_of_slowness(to, host, host_slowness(view->hosts, view->host_count, host));
     }
     print_handoffs(to, view);
     print_older_releases(to, view);

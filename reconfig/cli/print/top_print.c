@@ -264,19 +264,19 @@ static const char *print_value(double value, enum figure_unit unit, char text[CE
 static const char *state_of(const struct member_summary *member, char text[CELL_BYTES])
 {
     unsigned count = 0;
-    snprintf(text, CELL_BYTES, "up");
+    snprintf(text, CELL_BYTES, "%s", member->slow_cause ? "slow" : "up");
     for (enum member_problem problem = 0; problem < PROBLEM_COUNT; problem++)
         if (member->has_problem[problem] && count++ == 0)
             snprintf(text, CELL_BYTES, "%s", member_problem_name(problem));
     for (char *at = strchr(text, '_'); at; at = strchr(at, '_'))
         *at = ' ';
-    text_append(text, CELL_BYTES, "%s", count > 1 ? "+" : "");
+    text_append(text, CELL_BYTES, "%s", count + (member->slow_cause != SLOW_NONE) > 1 ? "+" : "");
     return text;
 }
 
 static bool has_problem(const struct member_summary *member)
 {
-    return memchr(member->has_problem, true, sizeof member->has_problem) != NULL;
+    return member->slow_cause || memchr(member->has_problem, true, sizeof member->has_problem) != NULL;
 }
 
 struct layout {

@@ -158,6 +158,8 @@ class BesideAFullHost(unittest.TestCase):
 
         wait_until(lambda: metric('member="s2"', "lacks_fragments") == [1], 30, "the metrics name s2")
         wait_until(lambda: metric("pool_read_tolerance", "default") == [0], 30, "the metrics show no tolerance")
+        hollow = "member_hollow_registers", 'member="s2"'
+        wait_until(lambda: metric(*hollow) == [self.shown("s2")["lacks"]["hollow"]], 30, "the metrics count them")
         self.set_quota("s2", 64)
         wait_until(lambda: self.shown("s2")["lacks"]["hollow"] == 0, 30, "s2 fills its handoffs by itself")
         self.assert_readable_without("s3")

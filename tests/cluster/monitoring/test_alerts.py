@@ -117,6 +117,24 @@ class Logic(unittest.TestCase):
         story = Story(5 * MINUTE).add(40 * MINUTE, page)
         story.raises(*(f"AregMember{name} warning {member}" for member, name in alerts.items()))
 
+    def test_a_slow_member_raises_a_warning_unless_it_soon_recovers_and_never_pages(self) -> None:
+        slow: Series = {'areg_cluster_member_slow{member="s2",cause="disk"}': 1}
+        Story().add(20, view() | slow).add(MINUTE, view()).raises()
+        story = Story(30).add(15 * MINUTE, view() | slow).add(2 * MINUTE, at_risk(s4="down") | slow, s4=None)
+        story.raises("AregMemberSlow warning s2", "AregMemberDown warning s4")
+
+    def test_a_pool_that_one_machine_would_stop_raises_a_warning_only_if_it_could_do_better(self) -> None:
+        def story(hosts: int, machines: int, has_enough: bool, minutes: int = 40) -> Story:
+            figures = {"read_tolerance": hosts, "machine_tolerance": machines, "has_enough_machines": int(has_enough)}
+            page = {f'areg_cluster_pool_{name}{{pool="plain"}}': value for name, value in figures.items()}
+            return Story(5 * MINUTE).add(minutes * MINUTE, view(tolerance=hosts) | page)
+
+        story(2, 0, has_enough=True).raises("AregMachineLossFatal warning")
+        story(2, 0, has_enough=True, minutes=25).raises()
+        story(2, 0, has_enough=False).raises()
+        story(2, 1, has_enough=True).raises()
+        story(0, 0, has_enough=True).raises()
+
     def test_a_lost_quorum_pages_once_for_all_pools(self) -> None:
         story = Story().add(MINUTE, view(3, 3, -1, s4="down", s5="down"), s4=None, s5=None)
         story.raises("AregClusterUnavailable critical", "AregMemberDown warning s4", "AregMemberDown warning s5")

@@ -53,7 +53,7 @@ class Judgement(unittest.TestCase):
             cluster.start_hosts("s4")
             series = self.await_judgement(cluster, "s1", "at_risk", {("s4", "data_gone"), ("s5", "down")},
                                           {"members": 5, 'member_up{member="s4"}': 0})
-            self.assertLess(len(series), 33)
+            self.assertLess(len(series), 40)  # fewer than shards
 
     def test_five_hosts_judge_and_the_next_takes_the_place_of_one_that_fails(self) -> None:
         with Cluster(7, "repl:5", name="judges", sync="none", metrics=True) as cluster:
