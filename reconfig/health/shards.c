@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "reconfig/health/gaps.h"
 
 #include <inttypes.h>
@@ -334,6 +335,34 @@ struct shard_share shard_share(const struct shard *shard, const struct host_aske
         .fragment_bytes = zero_if_unknown(least.fragment_bytes),
         .used_bytes = zero_if_unknown(least.used_bytes),
     };
+}
+
+static const char *find_fatal_rack(const struct map *map, const struct config *config)
+{
+    const char *racks[MEMBER_COUNT_MAX];
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const int position = map_host_index(map, &config->members[i].id);
+        unsigned count = 1;
+        racks[i] = position < 0 ? "" : map->hosts[position].rack;
+        for (unsigned j = 0; j < i && racks[i][0]; j++)
+            count += strcmp(racks[j], racks[i]) == 0;
+        if (count > 1 && count > code_tolerance(config->code))
+            return racks[i];
+    }
+    return NULL;
+}
+
+const char *shards_fatal_rack(const struct shards *shards, const struct pool *pool)
+{
+    const char *rack = domains_fatal_rack(shards->map, map_pool_of_shard(shards->map, pool->shard_first));
+    for (unsigned i = 0; i < pool->shard_count && !rack; i++) {
+        const struct shard *shard = shards_find(shards, pool->shard_first + i);
+        if (shard && shard->has_current)
+            rack = find_fatal_rack(shards->map, &shard->current);
+        if (shard && shard->has_pending && !rack)
+            rack = find_fatal_rack(shards->map, &shard->pending);
+    }
+    return rack;
 }
 
 bool configs_are_alike(const struct config *a, const struct config *b)

@@ -94,6 +94,8 @@ struct shard_share shard_share(const struct shard *shard, const struct host_aske
 bool shards_have_host(const struct shards *shards, const struct host_id *id);
 /** Whether a host is a member of the current configuration of a selected shard. */
 bool shards_select_host(const struct shards *shards, const struct host_id *id);
+/** A rack with several members of a shard of the pool, more than its code tolerates, now or by the map; or NULL. */
+const char *shards_fatal_rack(const struct shards *shards, const struct pool *pool);
 /** Whether two configurations of different shards have the same index, members, code, delta and kind. */
 bool configs_are_alike(const struct config *a, const struct config *b);
 

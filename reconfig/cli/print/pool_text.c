@@ -174,7 +174,7 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
         fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", spare_count);
-    const char *rack = domains_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
+    const char *rack = shards_fatal_rack(&view->shards, first->pool);
     const int machine_count = summary->machines.spare_count;
     if (summary->machines.is_shared && machine_count > 0)
         fprintf(to, ", or of %d machine%s", machine_count, plural((unsigned)machine_count));
