@@ -6,21 +6,26 @@
 #include <string.h>
 
 static const char prefix[] = "tcp://10.0.";
+enum { FIRST_PORT = 7600 };
 
 void addresses_assign(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
-    snprintf(host->address, sizeof host->address, "%s%u.%u:%u", prefix, (host_index + 1) / 256, (host_index + 1) % 256,
-             7600 + host->move_count);
+    const uint32_t machine = 1 + (sim->options.has_machines ? host->hardware.machine : host_index);
+    snprintf(host->address, sizeof host->address, "%s%u.%u:%u", prefix, machine / 256, machine % 256,
+             FIRST_PORT + (sim->options.has_machines ? host_index : host->move_count));
 }
 
 uint32_t addresses_find_host(const struct sim *sim, const char *address)
 {
     char *dot;
+    char *colon;
     if (strncmp(address, prefix, strlen(prefix)) != 0)
         return PROCESS_NONE;
     const unsigned long high = strtoul(address + strlen(prefix), &dot, 10);
-    const uint32_t host_index = (uint32_t)(256 * high + strtoul(dot + 1, NULL, 10) - 1);
+    const unsigned long machine = 256 * high + strtoul(dot + 1, &colon, 10);
+    const uint32_t host_index =
+        (uint32_t)(sim->options.has_machines ? strtoul(colon + 1, NULL, 10) - FIRST_PORT : machine - 1);
     const bool is_there = host_index < sim->host_count && strcmp(address, sim->hosts[host_index].address) == 0;
     return is_there ? host_index : PROCESS_NONE;
 }

@@ -1,4 +1,7 @@
-/* The addresses of hosts, and hosts that move. A move changes the port, and nothing answers at the old one. */
+/*
+ * The addresses of hosts, and hosts that move. A move changes the port, and nothing answers at the old one. In a run
+ * with machines, the port tells the hosts of a machine apart, and none moves.
+ */
 #ifndef SIM_ADDRESSES_H
 #define SIM_ADDRESSES_H
 

@@ -23,7 +23,12 @@ uint32_t agent_of_host(const struct sim *sim, uint32_t host_index)
 uint32_t agent_host(const struct sim *sim, uint32_t client_index)
 {
     CHECK(process_role(sim, client_index) == ROLE_AGENT);
-    return client_index - first_agent(sim);
+    return (client_index - first_agent(sim)) % sim->host_count;
+}
+
+bool agent_is_on(const struct sim *sim, uint32_t client_index, uint32_t host_index)
+{
+    return process_role(sim, client_index) == ROLE_AGENT && agent_host(sim, client_index) == host_index;
 }
 
 static void load_lane(const struct sim *sim, const struct sim_host *host, enum task_lane lane)
@@ -60,6 +65,7 @@ void agent_start(struct sim *sim, uint32_t host_index)
     load_lane(sim, host, TASK_LANE_DISK); /* It needs no engine. */
     process_open(sim, client_index, &seed, 1);
     agent_load(sim, host_index);
+    monitor_start(sim, host_index);
 }
 
 void agent_stop(struct sim *sim, uint32_t host_index)
@@ -71,6 +77,7 @@ void agent_stop(struct sim *sim, uint32_t host_index)
     client_destroy(agent->engine);
     agent->engine = NULL;
     agent->life++;
+    monitor_stop(sim, host_index);
 }
 
 void agent_load(struct sim *sim, uint32_t host_index)

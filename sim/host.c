@@ -419,7 +419,7 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
     heartbeats_record(sim, host_index);
     if (PLANTED(PLANT_REPLY_BEFORE_COMMIT))
         release_replies(sim, host_index, host->batch);
-    uint64_t delay_ns = draw_between(sim, host->disk_min_ns, host->disk_max_ns);
+    uint64_t delay_ns = draw_between(sim, host->disk_min_ns, host->disk_max_ns) + host->hardware.slow_ns;
     if (sim->capacity.disk_bytes_per_s)
         delay_ns += transfer_ns(batch_payload_bytes(host->batch), sim->capacity.disk_bytes_per_s);
     sim_push(sim, sim->now_ns + delay_ns, (struct event){.kind = EVENT_COMMIT, .a = host_index, .b = host->life});
@@ -671,6 +671,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
     host->has_lazy_commit = false;
     watch_disk(sim, host_index);
     ledger_read_disk(sim, host_index);
+    hardware_note_crash(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = i, .b = host_index, .c = 0});

@@ -46,10 +46,7 @@
  *   tolerance.c     runs that check the tolerance which `status` reports; audit.c compares it with the disks
  *   untracked.c     the registers of calls and backups, as a disaster finds them on the disks
  *
- * In study/:
- *
- *   study.c         a measured run (study_words.c parses its changes, and ablation.c switches optimisations off)
- *   study_load.c    its clients and their operations
+ * study/study.c is a measured run, and machines/machines.h lists the files of runs with machines.
  *
  * A `life` is a counter that grows when a process restarts, so that events for the old process can be ignored.
  *
@@ -80,6 +77,7 @@
 #include "sim/disaster/losses.h"
 #include "sim/heartbeats.h"
 #include "sim/invariants.h"
+#include "sim/machines/machines.h"
 #include "sim/nemesis.h"
 #include "sim/port.h"
 #include "sim/sequence.h"
@@ -120,6 +118,7 @@ enum event_kind {
     EVENT_SWITCH_OFF,   /* a: a host that has left the map */
     EVENT_STUDY,        /* a: enum study_step, b: its argument */
     EVENT_CLIENT_CRASH, /* a: client, b: its life */
+    EVENT_HARDWARE,     /* a, b: for hardware_act() */
 };
 
 struct event {
@@ -292,9 +291,9 @@ bool connection_hear_request(struct sim *sim, const struct sim_caller *from, str
 
 /* ---------------------------------------------------------------- processes */
 
-/* Clients come first, then reconfigurers, then the agents of hosts. */
+/* Clients come first, then reconfigurers, then the agents of hosts: those of their tasks, and any monitors. */
 enum process_role { ROLE_CLIENT, ROLE_RECONFIGURER, ROLE_AGENT };
-enum { PROCESS_NONE = UINT32_MAX, PROCESS_MAX = SIM_CLIENT_MAX + SIM_RECONFIGURER_MAX + SIM_HOST_MAX };
+enum { PROCESS_NONE = UINT32_MAX, PROCESS_MAX = SIM_CLIENT_MAX + SIM_RECONFIGURER_MAX + 2 * SIM_HOST_MAX };
 enum { PROCESS_NAME_BYTES = 48 };
 
 /* ---------------------------------------------------------------- hosts */
@@ -368,6 +367,7 @@ struct sim_host {
     struct scrub_pace scrub_pace;
     uint64_t date_s; /* by which its wall clock is ahead */
     struct sim_heartbeat heartbeat;
+    struct sim_hardware hardware;
 };
 
 /** The incarnation of a host's first disk. */
@@ -484,6 +484,8 @@ uint64_t process_paused_until(const struct sim *sim, uint32_t client_index);
 /** The process index of a host's agent, or PROCESS_NONE if this run has no agents. */
 uint32_t agent_of_host(const struct sim *sim, uint32_t host_index);
 uint32_t agent_host(const struct sim *sim, uint32_t client_index);
+/** Whether the process is one of the host's agents. */
+bool agent_is_on(const struct sim *sim, uint32_t client_index, uint32_t host_index);
 /** An agent starts and stops with its host. */
 void agent_start(struct sim *sim, uint32_t host_index);
 void agent_stop(struct sim *sim, uint32_t host_index);
@@ -694,6 +696,7 @@ struct sim {
     size_t piece_bytes;     /* larger payloads travel in pieces */
     uint64_t room_bytes;    /* each host's memory for payloads that arrive in pieces */
     struct nemesis nemesis;
+    struct sim_machines machines;
     struct disaster disaster;
     struct losses losses;
     struct audit *audit; /* NULL: none is running */

@@ -196,9 +196,8 @@ static void strike_crash(struct sim *sim, enum fault fault)
 
 static void revive(struct sim *sim, uint32_t host_index)
 {
-    if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost &&
-        !(sim->disaster.off & disaster_bit(host_index)) && !sim->hosts[host_index].is_off)
-        host_start(sim, host_index);
+    if (!(sim->disaster.off & disaster_bit(host_index)) && !sim->hosts[host_index].is_off)
+        hardware_start(sim, host_index);
 }
 
 static bool has_rotted(const struct sim_config *config, uint32_t host_index)
@@ -295,8 +294,7 @@ bool nemesis_may_renew(const struct sim *sim, uint32_t host_index)
     return true;
 }
 
-/* Whether every configuration tolerates the loss of this host's disk. */
-static bool may_go_bad(const struct sim *sim, uint32_t host_index)
+bool nemesis_may_lose(const struct sim *sim, uint32_t host_index)
 {
     for (uint32_t i = 0; i < sim->config_count; i++) {
         const struct sim_config *config = config_of(sim, i);
@@ -319,7 +317,7 @@ static bool may_go_bad(const struct sim *sim, uint32_t host_index)
 static uint32_t draw_victim(struct sim *sim)
 {
     uint32_t whom = (uint32_t)random_below(&sim->random, sim->host_count);
-    for (uint32_t i = 0; i < sim->host_count && (sim->hosts[whom].is_lost || !may_go_bad(sim, whom)); i++)
+    for (uint32_t i = 0; i < sim->host_count && (sim->hosts[whom].is_lost || !nemesis_may_lose(sim, whom)); i++)
         whom = (whom + 1) % sim->host_count;
     return whom;
 }
@@ -331,7 +329,7 @@ static void strike_lost(struct sim *sim)
     const bool is_replaced = fault_is_on(sim, FAULT_RECONFIG);
     const uint32_t whom = is_replaced ? draw_victim(sim) : sim->nemesis.victim;
     struct sim_host *host = &sim->hosts[whom];
-    if (host->is_lost || !nemesis_has_begun(sim) || !may_go_bad(sim, whom) ||
+    if (host->is_lost || !nemesis_has_begun(sim) || !nemesis_may_lose(sim, whom) ||
         sim->report->op_count < sim->op_count_max / 4 * (is_replaced ? 1 : 3))
         return;
     if (host_is_up(sim, whom) && !may_go_down(sim, whom))
@@ -424,12 +422,6 @@ static void strike_client(struct sim *sim)
 
 /* ---------------------------------------------------------------- links */
 
-/* Whether the link is between two machines. */
-static bool is_remote(const struct sim *sim, uint32_t client_index, uint32_t host_index)
-{
-    return client_index != agent_of_host(sim, host_index);
-}
-
 /* The partition's number seeds the choice of links, so the repair can compute the same links again. */
 static bool is_cut(const struct sim *sim, uint32_t number, uint32_t client_index, uint32_t host_index, bool to_host)
 {
@@ -461,7 +453,7 @@ static void cut_links(struct sim *sim, uint32_t number, int change)
     for (uint32_t i = 0; i < sim->process_count; i++) {
         for (uint32_t j = 0; j < sim->host_count; j++) {
             struct sim_link *link = link_of(sim, i, j);
-            for (int to_host = 0; to_host <= 1 && is_remote(sim, i, j); to_host++)
+            for (int to_host = 0; to_host <= 1 && !agent_is_on(sim, i, j); to_host++)
                 if (is_cut(sim, number, i, j, to_host))
                     link->cut[to_host] = (uint16_t)(link->cut[to_host] + change);
             /* Some cut connections break visibly, and reconnect when the partition ends. */
@@ -698,7 +690,7 @@ void nemesis_heal(struct sim *sim)
     /* Events delayed by pauses and slow links happen soon, too. */
     sim_hasten(sim, sim->now_ns + sim->weather.delay_max_ns);
     unsigned spared_count = (unsigned)draw_between(sim, 0, tolerance(sim));
-    if (sim->options.has_disaster || sim->options.has_tolerance || !nemesis_has_begun(sim))
+    if (sim->options.has_disaster || sim->options.has_tolerance || sim->options.has_machines || !nemesis_has_begun(sim))
         spared_count = 0;
     struct host_set spared = {0};
     const bool discards = !nemesis->keeps_retired && !sim_has_map(sim) && random_below(&sim->random, 2);

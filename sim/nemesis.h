@@ -30,6 +30,8 @@ void nemesis_heal(struct sim *sim);
 bool nemesis_has_begun(const struct sim *sim);
 /** Whether a host may start with an empty disk, and is sure not to be taken for a founding member. */
 bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
+/** Whether every configuration tolerates the loss of this host's disk. */
+bool nemesis_may_lose(const struct sim *sim, uint32_t host_index);
 /** A host's tasks send this request. Now and then a rebalancer is paused until another one has taken over. */
 void nemesis_meet_task(struct sim *sim, uint32_t host_index, const struct request *request);
 /** Whether the configuration's code tolerates rot on this member, beside the other permanent faults. */

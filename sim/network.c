@@ -12,7 +12,7 @@
 /* An agent runs on its host's machine, so packets between the two always arrive. */
 static bool is_loopback(const struct sim *sim, uint32_t client_index, uint32_t host_index)
 {
-    return client_index == agent_of_host(sim, host_index) && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER);
+    return agent_is_on(sim, client_index, host_index) && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER);
 }
 
 /* Whether the process runs on the admin's machine. Workers do when direct transfer is switched off. */

@@ -192,9 +192,9 @@ void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct reque
 static uint64_t telling_ns(const struct sim *sim)
 {
     const uint64_t calm_ns = SECOND + 2 * sim->weather.delay_max_ns;
-    /* A scenario may hold commits. A disaster or a move may cut hosts off. */
+    /* A scenario may hold commits. A disaster or a move may cut hosts off, and a machine's disk may hang. */
     if (sim->weather.delay == DELAY_LOGNORMAL || sim->holds || sim->options.has_disaster || sim->losses.has_struck ||
-        sim->report->maps.hosts_moved > 0)
+        sim->report->maps.hosts_moved > 0 || sim->options.has_machines)
         return 0;
     if (!(sim->nemesis.enabled & FAULTS_SLOW))
         return calm_ns;

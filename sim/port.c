@@ -1,6 +1,7 @@
 #include "sim/port.h"
 
 #include "client/port/direct.h"
+#include "sim/fiber.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -45,6 +46,10 @@ static void await_news(struct sim_port *port, uint64_t until_ns)
     struct sim *sim = port->sim;
     const struct sim_client *client = &sim->clients[port->client_index];
     port->has_news = false;
+    if (port->fiber) {
+        fiber_yield(port->fiber);
+        return;
+    }
     while (!port->is_dead && !port->has_news) {
         const uint64_t due_ns = until_ns == UINT64_MAX ? UINT64_MAX : clock_global(&client->clock, until_ns);
         const uint64_t end_ns = u64_max(u64_max(due_ns, client->paused_until_ns), sim->now_ns);
@@ -70,6 +75,7 @@ static void listen_until(struct port *base, uint64_t until_ns)
         return;
     }
     connection_send_directly(port->sim, port->client_index);
+    port->wake_ns = until_ns > 0 ? until_ns : UINT64_MAX;
     process_drain(port->sim, port->client_index);
     if (until_ns > 0)
         await_news(port, until_ns);
@@ -87,8 +93,9 @@ static enum areg_error submit(struct port *base, const struct client_op *request
         return error;
     op->id = op->engine_id = id;
     CHECK(array_grow((void **)&port->ops, port->op_count, &port->op_room, sizeof *port->ops));
-    port->ops[port->op_count++] =
-        (struct sim_port_op){id, op, reconfigurer_record(port->sim, port->client_index, request, id)};
+    const uint32_t change_index =
+        port->fiber ? CHANGE_UNRECORDED : reconfigurer_record(port->sim, port->client_index, request, id);
+    port->ops[port->op_count++] = (struct sim_port_op){id, op, change_index};
     return AREG_OK;
 }
 
@@ -238,15 +245,24 @@ static const struct port_driver driver = {
     .send = send_request,
 };
 
-void sim_port_open(struct sim_port *port, struct sim *sim, uint32_t client_index)
+void sim_port_attach(struct sim_port *port, struct sim *sim, uint32_t client_index, struct fiber *fiber)
 {
     struct sim_client *client = &sim->clients[client_index];
-    CHECK(process_role(sim, client_index) == ROLE_RECONFIGURER && !client->port);
-    process_crash(sim, client_index);
-    *port = (struct sim_port){
-        .port = {.driver = &driver, .engine = client->engine}, .sim = sim, .client_index = client_index};
+    *port = (struct sim_port){.port = {.driver = &driver, .engine = client->engine},
+                              .sim = sim,
+                              .client_index = client_index,
+                              .fiber = fiber,
+                              .wake_ns = UINT64_MAX,
+                              .has_news = true};
     client->port = port;
     client->is_old = false;
+}
+
+void sim_port_open(struct sim_port *port, struct sim *sim, uint32_t client_index)
+{
+    CHECK(process_role(sim, client_index) == ROLE_RECONFIGURER && !sim->clients[client_index].port);
+    process_crash(sim, client_index);
+    sim_port_attach(port, sim, client_index, NULL);
 }
 
 void sim_port_die(struct sim_port *port)

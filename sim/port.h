@@ -1,6 +1,6 @@
 /*
  * The simulator's port (client/port/port.h): a procedure runs as a process of the simulated world, and that world runs
- * while the procedure waits.
+ * while the procedure waits. A procedure in a fiber yields instead, so several such procedures can wait at once.
  *
  * The process may crash during any wait. Its engine then loses the network, all its operations are canceled, and the
  * port is interrupted. Whatever the procedure still does has no effect on the world.
@@ -12,6 +12,7 @@
 
 #include "client/port/port.h"
 
+struct fiber;
 struct packet;
 struct sim;
 
@@ -30,6 +31,8 @@ struct sim_port {
     void (*on_step)(void *arg);
     void *arg;
 
+    struct fiber *fiber; /* NULL: none. Its owner resumes it whenever `has_news` is set. */
+    uint64_t wake_ns;    /* of a fiber: the end of its wait, by the process's clock */
     bool is_dead;
     uint64_t dead_ns; /* the clock of a dead process, which each wait moves to its end */
     bool has_news;    /* for the engine or for a line, since the wait began */
@@ -41,6 +44,8 @@ struct sim_port {
 
 /** Restart a reconfigurer's process for a procedure. `port` must stay in place until sim_port_close(). */
 void sim_port_open(struct sim_port *port, struct sim *sim, uint32_t client_index);
+/** The same for a process that has just started, whose procedure runs in this fiber. */
+void sim_port_attach(struct sim_port *port, struct sim *sim, uint32_t client_index, struct fiber *fiber);
 /** The procedure has returned, and its process ends. */
 void sim_port_close(struct sim_port *port);
 

@@ -26,7 +26,8 @@ const char *process_name(const struct sim *sim, uint32_t client_index, char name
 {
     const enum process_role role = process_role(sim, client_index);
     if (role == ROLE_AGENT)
-        snprintf(name, PROCESS_NAME_BYTES, "%s", sim->hosts[agent_host(sim, client_index)].id.text);
+        snprintf(name, PROCESS_NAME_BYTES, "%s%s", host_name(sim, agent_host(sim, client_index)),
+                 monitor_is(sim, client_index) ? "m" : "");
     else if (role == ROLE_RECONFIGURER)
         snprintf(name, PROCESS_NAME_BYTES, "r%u", client_index - sim->options.client_count + 1);
     else
@@ -149,7 +150,9 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
     local_ns = u64_min(local_ns, editor_wake_ns(sim, client_index));
     local_ns = u64_min(local_ns, expiry_wake_ns(sim, client_index));
     local_ns = u64_min(local_ns, watching_wake_ns(sim, client_index));
-    if (process_role(sim, client_index) == ROLE_AGENT)
+    if (monitor_is(sim, client_index))
+        local_ns = u64_min(local_ns, client->port ? client->port->wake_ns : UINT64_MAX);
+    else if (process_role(sim, client_index) == ROLE_AGENT)
         local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
         const struct peer_link *link = link_to(sim, client_index, i);
@@ -219,13 +222,13 @@ void process_drain(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     send_requests(sim, client_index);
-    if (process_role(sim, client_index) == ROLE_AGENT) {
+    if (client->port) {
+        client->port->has_news = true; /* The outcomes stay in the engine until the procedure waits for them. */
+    } else if (process_role(sim, client_index) == ROLE_AGENT && !monitor_is(sim, client_index)) {
         agent_step(sim, client_index);
         while (take_outcomes(sim, client_index))
             agent_step(sim, client_index);
-    } else if (client->port) {
-        client->port->has_news = true; /* The outcomes stay in the engine until the procedure waits for them. */
-    } else {
+    } else if (!monitor_is(sim, client_index)) {
         do {
             calls_step(sim, client_index);
             watching_step(sim, client_index);

@@ -19,6 +19,7 @@ static struct slice print_status(struct sim *sim, uint32_t host_index)
                          .address = host->address,
                          .fence_why = fence_why,
                          .is_ready = heartbeats_serves(sim, host_index) && !recognition_is_awaited(host->snapshot),
+                         .has_lost_files = host->hardware.has_lost_files,
                          .batch_age_us = host->txn ? (now_ns - host->batch_begin_ns) / US : 0,
                          .security_state = "off"};
     for (enum task_lane lane = 0; lane < TASK_LANE_COUNT; lane++)

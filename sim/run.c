@@ -324,6 +324,10 @@ void sim_check_history(struct sim *sim)
 /* Returns false if the run ends here. */
 static bool run_first_phase(struct sim *sim)
 {
+    if (sim->options.has_machines) {
+        machines_run_under_faults(sim);
+        return !sim->is_broken;
+    }
     if (sim->options.has_tolerance)
         return tolerance_run_under_faults(sim);
     instants_run_under_faults(sim);
@@ -372,6 +376,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
         return;
     }
     const struct sim_options shaped = options->has_instants    ? instants_shape(*options)
+                                      : options->has_machines  ? machines_shape(*options)
                                       : options->has_tolerance ? tolerance_shape(*options)
                                                                : *options;
     struct sim *sim = sim_create(&shaped, report);

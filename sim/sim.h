@@ -44,6 +44,27 @@ enum fault {
 /** The name used by --nemesis, such as "crash". */
 const char *fault_name(enum fault fault);
 
+/* These can make a sound host look down, or change the time that a host measures. */
+#define FAULTS_DECEPTIVE                                                                                               \
+    (1u << FAULT_LOSS | 1u << FAULT_CORRUPT | 1u << FAULT_PARTITION | 1u << FAULT_CLOG | 1u << FAULT_CRASH |           \
+     1u << FAULT_RESTART | 1u << FAULT_PAUSE | 1u << FAULT_CLOCK | 1u << FAULT_DISK | 1u << FAULT_RESTORE)
+
+/** The further faults of a run with machines. */
+enum hardware_fault {
+    HARDWARE_HOST,    /* a host is down */
+    HARDWARE_MACHINE, /* all hosts of a machine are */
+    HARDWARE_RACK,
+    HARDWARE_HUNG, /* a disk ends no commit */
+    HARDWARE_SLOW,
+    HARDWARE_FULL,
+    HARDWARE_DEAD,    /* a disk is lost, and a new one comes much later */
+    HARDWARE_EMPTIED, /* the same, but soon */
+    HARDWARE_DELETED, /* a running host loses its files */
+    HARDWARE_FAULT_COUNT,
+};
+
+const char *hardware_fault_name(enum hardware_fault fault);
+
 /* ---------------------------------------------------------------- a run */
 
 enum {
@@ -134,6 +155,7 @@ struct sim_options {
     bool has_instants;     /* consistent exports: beside transactions (sim/subjects/instants.h), or as the backups */
     bool has_backups;      /* exports and imports in place of all other operations (sim/subjects/backups.h) */
     bool has_tolerance;    /* the tolerance that `status` reports is checked (sim/disaster/tolerance.h) */
+    bool has_machines;     /* hosts share machines, whose hardware fails, and rebuild (sim/machines/machines.h) */
     enum sim_map_use map;
     enum sim_objects objects;
     enum sim_shards shards;
@@ -277,9 +299,22 @@ struct sim_disasters {
 /** Counts of runs that check the reported tolerance. */
 struct sim_audit_counts {
     uint64_t statuses;
-    uint64_t values; /* each checked against all losses that a status has allowed */
+    uint64_t values;         /* each checked against all losses that a status has allowed */
+    uint64_t machine_losses; /* sets of machines that were checked against a shard */
     uint64_t hosts_destroyed;
     uint64_t values_read; /* after that */
+};
+
+/** Counts of runs with machines. */
+struct sim_machine_counts {
+    uint64_t runs;
+    uint64_t faults[HARDWARE_FAULT_COUNT];
+    uint64_t empty_starts;
+    uint64_t judgements; /* rounds of the automatic rebuild */
+    uint64_t removed;    /* hosts, by that rebuild */
+    uint64_t in_place;
+    uint64_t healed;  /* runs that needed no command after the faults */
+    uint64_t held_up; /* the others, in which `status` has named an obstacle */
 };
 
 /** Counts of runs with a map. */
@@ -337,6 +372,7 @@ struct sim_report {
     struct sim_disasters disasters;
     struct sim_audit_counts audits;
     struct sim_map_counts maps;
+    struct sim_machine_counts machines;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;
@@ -365,6 +401,7 @@ struct plant_info {
     bool needs_backups;         /* it shows only in an export or an import */
     bool needs_instants;        /* it shows only in a consistent export */
     bool needs_tolerance;       /* it shows only in the tolerance that `status` reports */
+    bool needs_machines;        /* it shows only in a run with machines */
     bool has_own_test;          /* the tests of its feature find it */
     enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };

@@ -110,7 +110,7 @@ static void handle(struct sim *sim, const struct event *event)
             process_wake(sim, event->a);
         break;
     case EVENT_COMMIT:
-        if (sim->hosts[event->a].life == event->b && sim->hosts[event->a].txn)
+        if (sim->hosts[event->a].life == event->b && sim->hosts[event->a].txn && !hardware_holds_commit(sim, event->a))
             host_commit(sim, event->a);
         break;
     case EVENT_SUBMIT:
@@ -142,6 +142,9 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_CLIENT_CRASH:
         if (sim->clients[event->a].life == event->b && !sim->nemesis.is_over)
             process_crash(sim, event->a);
+        break;
+    case EVENT_HARDWARE:
+        hardware_act(sim, event->a, event->b);
         break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
@@ -190,6 +193,7 @@ bool sim_step(struct sim *sim, uint64_t until_ns)
     }
     sim->report->event_count++;
     handle(sim, &event);
+    monitors_step(sim);
     return true;
 }
 
@@ -462,6 +466,7 @@ static void found_cluster(struct sim *sim, const struct sim_layout *layout)
         struct cluster_host *host = &cluster->hosts[i];
         host->id = sim->hosts[i].id;
         memcpy(host->address, sim->hosts[i].address, sizeof host->address);
+        machines_name_rack(sim, i, host->rack);
         if (i < sim->options.code.n)
             pool->member_hosts[i] = (uint8_t)i;
     }
@@ -519,6 +524,11 @@ struct sim *sim_create_laid_out(const struct sim_options *options, const struct 
     if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON || options->has_ttls ||
         sim->options.repairs == SIM_REPAIRS_ON || sim->options.faults >> FAULT_RESTORE & 1)
         sim->process_count += sim->options.reconfigurer_count + sim->host_count;
+    report->machines.runs = sim->options.has_machines;
+    if (sim->options.has_machines) {
+        sim->process_count += sim->host_count;
+        machines_lay_out(sim);
+    }
     sim->links = calloc(sim->process_count * (size_t)sim->host_count, sizeof *sim->links);
     CHECK(sim->links != NULL);
     for (unsigned i = 0; i < sim->process_count * sim->host_count; i++)

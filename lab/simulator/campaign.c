@@ -238,6 +238,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_counters(&result->sum.copies, &report->copies, sizeof report->copies);
     add_counters(&result->sum.audits, &report->audits, sizeof report->audits);
     add_counters(&result->sum.maps, &report->maps, sizeof report->maps);
+    add_counters(&result->sum.machines, &report->machines, sizeof report->machines);
     add_counters(&result->sum.sessions, &report->sessions, sizeof report->sessions);
     add_counters(&result->sum.backups, &report->backups, sizeof report->backups);
     add_counters(&result->sum.objects, &report->objects, sizeof report->objects);

@@ -50,6 +50,7 @@ struct sim_flags {
     bool has_backups;
     bool has_instants;
     bool has_tolerance;
+    bool has_machines;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -156,6 +157,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->has_backups = flags->has_backups;
     options->has_instants = flags->has_instants;
     options->has_tolerance = flags->has_tolerance;
+    options->has_machines = flags->has_machines;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
@@ -197,6 +199,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fputs(" --instants", to);
     if (flags->has_tolerance)
         fputs(" --tolerance", to);
+    if (flags->has_machines)
+        fputs(" --machines", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
@@ -355,6 +359,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.shards = SIM_SHARDS_GIVEN;
     campaign.sim.has_sessions = campaign.sim.has_backups = campaign.sim.has_instants = campaign.sim.has_tolerance =
         false;
+    campaign.sim.has_machines = false;
     campaign.sim.objects = SIM_OBJECTS_OFF;
     campaign.sim.map = flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
@@ -516,7 +521,8 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
            flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
-           flags->has_objects || flags->has_backups || flags->has_instants || flags->has_tolerance;
+           flags->has_objects || flags->has_backups || flags->has_instants || flags->has_tolerance ||
+           flags->has_machines;
 }
 
 static void add_needs_of(const struct plant_info *plant, struct sim_options *options)
@@ -542,6 +548,7 @@ static void add_needs_of(const struct plant_info *plant, struct sim_options *opt
     options->has_backups |= plant->needs_backups;
     options->has_instants |= plant->needs_instants;
     options->has_tolerance |= plant->needs_tolerance;
+    options->has_machines |= plant->needs_machines;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -560,6 +567,10 @@ static int settle_and_run(struct sim_flags *flags)
     if (options.has_tolerance &&
         (options.has_disaster || options.has_backups || options.has_instants || options.objects))
         return program_fail_usage("a run with --tolerance has no --disaster, --backups, --instants or --objects");
+    if (options.has_machines && (options.has_disaster || options.has_backups || options.has_instants ||
+                                 options.objects || options.roles == SIM_ROLES_ON))
+        return program_fail_usage(
+            "a run with --machines has no --disaster, --backups, --instants, --objects or --roles");
     if (options.has_backups &&
         (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
@@ -625,6 +636,8 @@ static enum exit_code run_sim(struct call *call)
          "add a fault beyond the fault model, and an admin who follows status", 0, 0},
         {"tolerance", 0, FLAG_SWITCH, &flags.has_tolerance, NULL,
          "check the tolerance that status reports, with full hosts, rot and changes", 0, 0},
+        {"machines", 0, FLAG_SWITCH, &flags.has_machines, NULL,
+         "let machines and disks fail, and check the automatic rebuild and the tolerance", 0, 0},
         {"map", 0, FLAG_SWITCH, &flags.has_map, NULL,
          "let admins add and remove hosts and pools, and the hosts rebalance", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",

@@ -175,6 +175,22 @@ static void print_maps(const struct sim_map_counts *counts, FILE *to)
     print_outcomes("commands", &counts->commands, to);
 }
 
+static void print_machines(const struct sim_report *report, FILE *to)
+{
+    const struct sim_machine_counts *counts = &report->machines;
+    if (counts->runs == 0)
+        return;
+    fprintf(to, "hardware ");
+    for (enum hardware_fault fault = 0; fault < HARDWARE_FAULT_COUNT; fault++)
+        fprintf(to, " %s %" PRIu64, hardware_fault_name(fault), counts->faults[fault]);
+    fprintf(to, "; empty starts %" PRIu64 "; losses of machines checked %" PRIu64 "\n", counts->empty_starts,
+            report->audits.machine_losses);
+    fprintf(to,
+            "rebuilds  rounds %" PRIu64 "; hosts removed %" PRIu64 ", rebuilt in place %" PRIu64
+            "; runs healed %" PRIu64 ", left to the admin %" PRIu64 "\n",
+            counts->judgements, counts->removed, counts->in_place, counts->healed, counts->held_up);
+}
+
 static void print_disasters(const struct sim_disasters *counts, FILE *to)
 {
     if (counts->runs == 0)
@@ -210,6 +226,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_backups(&report->backups, to);
     print_roles(&report->roles, to);
     print_maps(&report->maps, to);
+    print_machines(report, to);
     print_disasters(&report->disasters, to);
     if (report->rebuilt_count > 0)
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
@@ -326,6 +343,7 @@ static void print_audits_json(struct json_writer *json, const struct sim_audit_c
     json_begin_object(json, "tolerance");
     json_uint(json, "statuses", counts->statuses);
     json_uint(json, "values_checked", counts->values);
+    json_uint(json, "machine_losses_checked", counts->machine_losses);
     json_uint(json, "hosts_destroyed", counts->hosts_destroyed);
     json_uint(json, "values_read", counts->values_read);
     json_end_object(json);
@@ -377,6 +395,23 @@ static void print_maps_json(struct json_writer *json, const struct sim_map_count
     json_end_object(json);
 }
 
+static void print_machines_json(struct json_writer *json, const struct sim_machine_counts *counts)
+{
+    json_begin_object(json, "machines");
+    json_uint(json, "runs", counts->runs);
+    json_begin_object(json, "faults");
+    for (enum hardware_fault fault = 0; fault < HARDWARE_FAULT_COUNT; fault++)
+        json_uint(json, hardware_fault_name(fault), counts->faults[fault]);
+    json_end_object(json);
+    json_uint(json, "empty_starts", counts->empty_starts);
+    json_uint(json, "rounds", counts->judgements);
+    json_uint(json, "hosts_removed", counts->removed);
+    json_uint(json, "rebuilt_in_place", counts->in_place);
+    json_uint(json, "healed", counts->healed);
+    json_uint(json, "left_to_admin", counts->held_up);
+    json_end_object(json);
+}
+
 static void print_disasters_json(struct json_writer *json, const struct sim_disasters *counts)
 {
     json_begin_object(json, "disasters");
@@ -412,6 +447,7 @@ static void print_counts_json(struct json_writer *json, const struct sim_report 
     print_roles_json(json, &report->roles);
     print_disasters_json(json, &report->disasters);
     print_maps_json(json, &report->maps);
+    print_machines_json(json, &report->machines);
     json_begin_object(json, "copies");
     json_uint(json, "fenced", report->copies.fenced);
     json_uint(json, "unnoticed", report->copies.unnoticed);

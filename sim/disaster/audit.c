@@ -3,6 +3,7 @@
 #include "codec/checksum.h"
 #include "core/register/lineage.h"
 #include "core/text/append.h"
+#include "reconfig/health/machines.h"
 #include "reconfig/run/status/cluster_status.h"
 #include "sim/disaster/commands.h"
 #include "sim/fragments.h"
@@ -36,11 +37,27 @@ struct audit {
     struct cluster_status status;
     struct host_set down; /* the hosts that have sent no report, or whose report has not arrived */
     struct host_set reporters;
+    /* The lives of the hosts that had failed disks when the command began, or 0. */
+    uint32_t failed_lives[SIM_HOST_MAX];
+    uint64_t disks[SIM_HOST_MAX]; /* at that time, by disk_of() */
     uint32_t value_count;
     struct audited_value values[SIM_KEY_MAX + 1];
 };
 
 /* ---------------------------------------------------------------- the disks */
+
+static uint64_t disk_of(const struct sim_host *host)
+{
+    return host->is_lost ? 0 : host->incarnation;
+}
+
+/* A host may take STALLED_S to notice a hang. */
+static bool has_failed_disk(const struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    return host->hardware.has_lost_files ||
+           (host->hardware.holds_commit && host_now(sim, host_index) - host->batch_begin_ns > STALLED_S * SECOND + MS);
+}
 
 static struct spread *spread_of(struct audited_value *value, uint32_t number, struct tag tag)
 {
@@ -219,14 +236,20 @@ static void log_spreads(struct sim *sim, const struct audited_value *value)
     }
 }
 
+/* Like find_fatal_loss(), but a compaction may drop a tombstone. */
+static bool can_be_lost(const struct sim *sim, const struct audited_value *value, unsigned count, struct host_set *gone)
+{
+    return find_fatal_loss(sim, value, count, gone) &&
+           !floors_may_drop(sim, sequence_last(value->sequence), value->key_index, value->version);
+}
+
 static void check_value(const struct audit *audit, const struct audited_value *value, const struct shard *shard,
                         int tolerance)
 {
     struct sim *sim = audit->sim;
     struct host_set gone = audit->down;
     sim->report->audits.values++;
-    if (!find_fatal_loss(sim, value, (unsigned)tolerance, &gone) ||
-        floors_may_drop(sim, sequence_last(value->sequence), value->key_index, value->version))
+    if (!can_be_lost(sim, value, (unsigned)tolerance, &gone))
         return;
     char hosts[SIM_WHY_BYTES] = "";
     char code[CODE_TEXT_BYTES];
@@ -239,32 +262,98 @@ static void check_value(const struct audit *audit, const struct audited_value *v
            (int)value->key.bytes, (const char *)value->key.at, hosts[0] ? "with" : "already", hosts);
 }
 
+/* A disk that is lost during the command may have been there for its report. */
+static bool had_forgotten(const struct audit *audit, uint32_t number, unsigned member_index)
+{
+    const uint32_t host_index = audit->sim->configs[number]->hosts[member_index];
+    return sequence_has_forgotten(audit->sim, number, member_index) &&
+           audit->disks[host_index] == disk_of(&audit->sim->hosts[host_index]);
+}
+
 /* How many more members may be lost before the configuration needs a rescue. */
-static int count_spare(const struct audit *audit, const struct config *reported)
+static int count_spare(const struct audit *audit, const struct config *reported, const struct host_set *gone)
 {
     const uint32_t number = sequence_find(audit->sim, reported->id);
     const struct sim_config *config = audit->sim->configs[number];
     struct voters left = {0};
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (!host_set_has(&audit->down, config->hosts[i]) && !sequence_has_forgotten(audit->sim, number, i))
+        if (!host_set_has(gone, config->hosts[i]) && !had_forgotten(audit, number, i))
             voters_add(&left, i);
     return code_spare_count(config->config.code, left);
+}
+
+static const struct config *last_of(const struct shard *shard)
+{
+    return shard->has_pending ? &shard->pending : &shard->current;
+}
+
+/* Whether a change or a deletion has overtaken `status`. */
+static bool is_outdated(const struct audit *audit, const struct shard *shard)
+{
+    const struct sequence *sequence = sequence_find_shard(audit->sim, shard->shard);
+    return sequence->is_dropped || last_of(shard)->index < sequence->base;
 }
 
 static void check_shard(const struct audit *audit, const struct shard *shard, int tolerance)
 {
     struct sim *sim = audit->sim;
     const struct sequence *sequence = sequence_find_shard(sim, shard->shard);
-    const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
-    if (tolerance <= 0 || sequence->is_dropped || last->index < sequence->base) /* A change has overtaken `status`. */
+    if (tolerance <= 0 || is_outdated(audit, shard))
         return;
-    if (count_spare(audit, &shard->current) < tolerance || count_spare(audit, last) < tolerance)
+    if (count_spare(audit, &shard->current, &audit->down) < tolerance ||
+        count_spare(audit, last_of(shard), &audit->down) < tolerance)
         broken(sim, "tolerance",
                "status says that the cluster is %s, and %d more may be lost, but %s then needs a rescue",
                health_name(audit->status.health), tolerance, shard_name(shard).text);
     for (const struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++)
         if (value->sequence == sequence && !sim->is_broken)
             check_value(audit, value, shard, tolerance);
+}
+
+/* ---------------------------------------------------------------- machines and racks */
+
+/* `lost` has a bit for each machine. `claim` is what `status` says of the shard. */
+static void check_machines(const struct audit *audit, const struct shard *shard, uint32_t lost, const char *claim)
+{
+    struct sim *sim = audit->sim;
+    struct host_set gone = audit->down;
+    char hosts[SIM_WHY_BYTES] = "";
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (!(lost >> sim->hosts[i].hardware.machine & 1))
+            continue;
+        host_set_add(&gone, i);
+        text_append(hosts, sizeof hosts, " %s", host_name(sim, i));
+    }
+    if (count_spare(audit, &shard->current, &gone) < 0 || count_spare(audit, last_of(shard), &gone) < 0)
+        broken(sim, "tolerance", "status says that %s (c%u) %s, but it needs a rescue without%s",
+               shard_name(shard).text, shard->current.index, claim, hosts);
+    for (const struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++)
+        if (value->sequence->shard == shard->shard && can_be_lost(sim, value, 0, &gone))
+            broken(sim, "tolerance", "status says that %s (c%u) %s, but %.*s is lost with%s", shard_name(shard).text,
+                   shard->current.index, claim, (int)value->key.bytes, (const char *)value->key.at, hosts);
+    sim->report->audits.machine_losses++;
+}
+
+/* For racks, `status` has no figure. It names one whose loss a pool does not tolerate. */
+static void check_domains(const struct audit *audit, const struct shard *shard, const struct shard_health *health)
+{
+    const struct sim *sim = audit->sim;
+    const int tolerance = machine_health_of_shard(shard, health).spare_count;
+    char claim[64];
+    if (tolerance <= 0 || is_outdated(audit, shard))
+        return;
+    snprintf(claim, sizeof claim, "tolerates the loss of %d machine%s", tolerance, tolerance > 1 ? "s" : "");
+    for (uint32_t lost = 1; lost < UINT32_C(1) << sim->machines.count; lost++)
+        if (__builtin_popcount(lost) <= tolerance)
+            check_machines(audit, shard, lost, claim);
+    if (health->health != HEALTH_GOOD || shards_fatal_rack(&audit->status.view.shards, shard->pool))
+        return;
+    for (uint32_t rack = 1; rack <= sim->machines.rack_count; rack++) {
+        uint32_t lost = 0;
+        for (const struct sim_host *host = sim->hosts; host < sim->hosts + sim->host_count; host++)
+            lost |= (uint32_t)(host->hardware.rack == rack) << host->hardware.machine;
+        check_machines(audit, shard, lost, "is healthy, and names no rack");
+    }
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -278,15 +367,19 @@ static struct audit_result check_status(struct audit *audit)
     read_changed_values(audit);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &sim->hosts[i].id);
-        if (!host || !host->is_up || !host_set_has(&audit->reporters, i))
+        const bool has_failed = audit->failed_lives[i] == sim->hosts[i].life && has_failed_disk(sim, i);
+        if (!host || !host->is_up || !host_set_has(&audit->reporters, i) || has_failed)
             host_set_add(&audit->down, i);
         else if (host->membership_count > 0)
             host_set_add(&result.hosts, i);
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        const int tolerance = shard_health(shard, view->hosts, view->host_count, NULL, 0).read_spare_count;
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        const int tolerance = health.read_spare_count;
         trace_note(sim, "status: %s tolerates %d", shard_name(shard).text, tolerance);
         check_shard(audit, shard, tolerance);
+        if (sim->options.has_machines)
+            check_domains(audit, shard, &health);
         result.tolerance = tolerance < result.tolerance ? tolerance : result.tolerance;
         largest = tolerance > largest ? tolerance : largest;
     }
@@ -297,21 +390,47 @@ static struct audit_result check_status(struct audit *audit)
     return result;
 }
 
-struct audit_result audit_run(struct sim *sim)
+static struct audit *audit_create(struct sim *sim)
 {
-    struct audit_result result = {.tolerance = -1};
-    struct audit *audit = sim->audit = calls_allocate(sizeof *audit);
+    struct audit *audit = calls_allocate(sizeof *audit);
     audit->sim = sim;
-    trace_note(sim, "status begins");
     list_values(audit);
-    for (uint32_t i = 0; i < sim->host_count; i++)
+    for (uint32_t i = 0; i < sim->host_count; i++) {
         read_disk(audit, i);
-    if (commands_status(sim, &audit->status))
-        result = check_status(audit);
-    view_drop(&audit->status.view);
+        audit->disks[i] = disk_of(&sim->hosts[i]);
+        audit->failed_lives[i] = has_failed_disk(sim, i) ? sim->hosts[i].life : 0;
+    }
+    return audit;
+}
+
+static void audit_destroy(struct audit *audit)
+{
     for (uint32_t i = 0; i < audit->value_count; i++)
         free(audit->values[i].spreads);
     free(audit);
+}
+
+struct slice audit_find_lost_value(struct sim *sim, const struct host_set *gone)
+{
+    struct audit *audit = audit_create(sim);
+    struct host_set hosts = *gone;
+    struct slice key = {0};
+    for (const struct audited_value *value = audit->values; value < audit->values + audit->value_count; value++)
+        if (!value->sequence->is_dropped && can_be_lost(sim, value, 0, &hosts))
+            key = value->key;
+    audit_destroy(audit);
+    return key;
+}
+
+struct audit_result audit_run(struct sim *sim)
+{
+    struct audit_result result = {.tolerance = -1};
+    trace_note(sim, "status begins");
+    struct audit *audit = sim->audit = audit_create(sim);
+    if (commands_status(sim, &audit->status))
+        result = check_status(audit);
+    view_drop(&audit->status.view);
+    audit_destroy(audit);
     sim->audit = NULL;
     return result;
 }

@@ -3,7 +3,8 @@
  * (docs/research/simulator.md, "The reported tolerance").
  *
  * The world goes on while `status` runs. So the audit covers the values that were acknowledged when the command began,
- * and counts the fragments that a host had then, or at any of its reports.
+ * and counts the fragments that a host had then, or at any of its reports. Likewise, a hung disk or deleted files
+ * count against a host only if they were there during the whole command.
  */
 #ifndef SIM_DISASTER_AUDIT_H
 #define SIM_DISASTER_AUDIT_H
@@ -19,6 +20,8 @@ struct audit_result {
 
 /** The last reconfigurer runs the command. */
 struct audit_result audit_run(struct sim *sim);
+/** The key of an acknowledged value that the disks would lack without these hosts; `at` is NULL if there is none. */
+struct slice audit_find_lost_value(struct sim *sim, const struct host_set *gone);
 /** The host reports its status now. */
 void audit_note_report(struct sim *sim, uint32_t host_index);
 

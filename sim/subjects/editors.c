@@ -2,6 +2,7 @@
  * The admins of a run with a map. Like a command of areg-reconfig, each reads the map, founds it if necessary, and
  * writes an edit; the hosts do the rest. Admins act concurrently, and may die at any step.
  */
+#include "core/cluster/map_pools.h"
 #include "reconfig/placement/map_edit.h"
 #include "sim/disaster/admin.h"
 #include "sim/inside.h"
@@ -29,7 +30,8 @@ static const char *const edit_names[] = {
     [EDIT_REPLACE_HOST] = "replace",    [EDIT_SET_WEIGHT] = "set weight",   [EDIT_SET_RACK] = "set rack",
     [EDIT_CREATE_POOL] = "pool create", [EDIT_DELETE_POOL] = "pool delete", [EDIT_SET_CODE] = "set code",
     [EDIT_SET_DELTA] = "set delta",     [EDIT_SET_DECIDED] = "set decided", [EDIT_PAUSE] = "pause",
-    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",
+    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",    [EDIT_AUTO_REBUILD] = "auto-rebuild",
+    [EDIT_SPREAD] = "set hosts",
 };
 
 static struct sim_editor *editor_of(struct sim *sim, uint32_t client_index)
@@ -50,6 +52,7 @@ static struct map_host editor_describe_host(const struct sim *sim, uint32_t host
     const struct sim_host *host = &sim->hosts[host_index];
     struct map_host described = {.id = host->id, .weight = weight, .incarnation = host->incarnation};
     memcpy(described.address, host->address, sizeof described.address);
+    machines_name_rack(sim, host_index, described.rack);
     return described;
 }
 
@@ -104,6 +107,11 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
     case EDIT_RESUME:
         edit->map->is_paused = wish->kind == EDIT_PAUSE;
         break;
+    case EDIT_AUTO_REBUILD:
+        map_set_rebuild_after(edit->map, wish->number);
+        break;
+    case EDIT_SPREAD:
+        return map_edit_set_hosts(edit, wish->pool.name, NULL, 0);
     }
     return true;
 }
@@ -350,7 +358,9 @@ void editor_strike(struct sim *sim, uint32_t client_index)
         (edit.kind == EDIT_SET_DECIDED && sim->options.pool == SIM_POOL_PLAIN) ||
         (edit.kind == EDIT_CREATE_POOL && sim->options.has_backups))
         edit.kind = EDIT_RESUME;
-    edit.number = (uint32_t)draw_between(sim, edit.kind == EDIT_ADD_HOST, 3);
+    if (sim->options.has_machines && (edit.kind == EDIT_SET_RACK || edit.kind == EDIT_MOVE_HOSTS))
+        edit.kind = EDIT_ADD_HOST;
+    edit.number = (uint32_t)draw_between(sim, edit.kind == EDIT_ADD_HOST || sim->options.has_machines, 3);
     edit.host_index = edit.kind == EDIT_ADD_HOST ? draw_newcomer(sim) : draw_member(sim);
     if (edit.kind == EDIT_REPLACE_HOST)
         edit.other_index = draw_newcomer(sim);
@@ -387,7 +397,7 @@ enum areg_error editors_run(struct sim *sim, const struct sim_edit *edit)
     return sim->editors[0].error;
 }
 
-static void require(struct sim *sim, struct sim_edit edit)
+void editors_require(struct sim *sim, struct sim_edit edit)
 {
     if (!sim->is_broken && editors_run(sim, &edit) != AREG_OK)
         broken(sim, "liveness", "the command \"%s\" (%s) fails without faults: %s: %.200s", edit_names[edit.kind],
@@ -417,7 +427,7 @@ static void mend_host(struct sim *sim, uint32_t host_index)
         return;
     switch_on(sim, host_index);
     if (needs_adding(sim, host_index) || has_forgotten_genesis(sim, host_index))
-        require(sim, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = host_index, .number = 1});
+        editors_require(sim, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = host_index, .number = 1});
 }
 
 /* Whether the client's map has a host of the latest one, at its present address. If not, the client needs new seeds. */
@@ -478,7 +488,14 @@ static void clear_the_way(struct sim *sim)
 {
     if (addresses_need_setting(sim))
         addresses_write_setting(sim);
-    require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+    editors_require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+}
+
+/* Any read may still complete an abandoned edit, until a later one is written. */
+void editors_end_pause(struct sim *sim)
+{
+    editors_require(sim, (struct sim_edit){.kind = EDIT_PAUSE});
+    editors_require(sim, (struct sim_edit){.kind = EDIT_RESUME});
 }
 
 void editors_settle(struct sim *sim)
@@ -486,7 +503,7 @@ void editors_settle(struct sim *sim)
     char what[SIM_WHY_BYTES];
     clear_the_way(sim);
     if (sim->report->maps.hosts_moved > 0)
-        require(sim, (struct sim_edit){.kind = EDIT_MOVE_HOSTS});
+        editors_require(sim, (struct sim_edit){.kind = EDIT_MOVE_HOSTS});
     for (uint32_t i = 0; i < sim->host_count && !sim->is_broken; i++)
         mend_host(sim, i);
     const uint64_t look_ns = sim->now_ns + LOOK_AGAIN_NS;
@@ -495,11 +512,8 @@ void editors_settle(struct sim *sim)
     /* A pause with an unknown outcome, or a proposal with an old address, may have taken effect since. */
     if (sim->now_ns >= look_ns)
         clear_the_way(sim);
-    /* Any read may still complete an abandoned edit, until a later one is written. */
-    if (sim->maps.latest->serial > 0) {
-        require(sim, (struct sim_edit){.kind = EDIT_PAUSE});
-        require(sim, (struct sim_edit){.kind = EDIT_RESUME});
-    }
+    if (sim->maps.latest->serial > 0)
+        editors_end_pause(sim);
     editors_await_hosts(sim);
     for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++)
         if (!knows_a_host(sim, i))

@@ -116,7 +116,10 @@ static void check_shard(struct sim *sim, const struct map *map, const struct seq
                (unsigned long long)map->serial, sequence_describe(sim, last).text);
 }
 
-/* The admin switches most removed hosts off. An event does it, because such a host may be in its commit right now. */
+/*
+ * The admin switches most removed hosts off, except in a run with machines. An event does it, because such a host may
+ * be in its commit right now.
+ */
 static void follow_hosts(struct sim *sim, const struct map *before, const struct map *map)
 {
     const bool was_founded = before && map_is_founded(before);
@@ -127,7 +130,7 @@ static void follow_hosts(struct sim *sim, const struct map *before, const struct
         } else if (was_founded && map_host_index(before, id) >= 0) {
             sim->hosts[i].has_left = sim->hosts[i].has_ever_left = true;
             sim->report->maps.hosts_removed++;
-            if (random_below(&sim->random, 8) == 0)
+            if (sim->options.has_machines || random_below(&sim->random, 8) == 0)
                 sim->maps.has_removed_host_run = true;
             else
                 sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_SWITCH_OFF, .a = i});
@@ -150,6 +153,7 @@ static void take_effect(struct sim *sim, struct sent_map *sent)
     sim->report->maps.maps++;
     trace(sim, TRACE_MAP, map->serial, 0, 0, 0);
     follow_hosts(sim, before, map);
+    rebuilds_watch_map(sim, before, map);
     const bool is_first = map_is_founded(map) && !(before && map_is_founded(before));
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         for (uint32_t i = 0; i < pool->pool.shard_count && pool->state == POOL_READY; i++)

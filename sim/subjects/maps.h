@@ -105,6 +105,8 @@ enum edit_kind {
     EDIT_SET_DECIDED,
     EDIT_PAUSE,
     EDIT_RESUME,
+    EDIT_AUTO_REBUILD,
+    EDIT_SPREAD, /* let a pool use all hosts */
 };
 
 /** One command of areg-reconfig. */
@@ -112,7 +114,7 @@ struct sim_edit {
     enum edit_kind kind;
     uint32_t host_index;
     uint32_t other_index; /* REPLACE_HOST: the new one */
-    uint32_t number;      /* a weight, or a rack */
+    uint32_t number;      /* a weight, a rack, or seconds */
     struct pool pool;     /* its name, and what is set */
 };
 
@@ -141,6 +143,10 @@ uint64_t editor_wake_ns(const struct sim *sim, uint32_t client_index);
 void editor_stop(struct sim *sim, uint32_t client_index);
 /** Without faults: run a command to its end. Returns its error. */
 enum areg_error editors_run(struct sim *sim, const struct sim_edit *edit);
+/** The same, and check that it succeeds. */
+void editors_require(struct sim *sim, struct sim_edit edit);
+/** Without faults: resume the changes, so that no earlier command can take effect later. */
+void editors_end_pause(struct sim *sim);
 /** Stop a host for good, if it has left the map. */
 void editors_switch_off(struct sim *sim, uint32_t host_index);
 /** Without faults: check that the hosts complete their work (P4). */

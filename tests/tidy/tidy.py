@@ -42,6 +42,7 @@ LIBRARY_HEADERS = [
     (SECURE_IMPURE_FILES, r".*"),
     (r"core/base/buffer\.c", r"sanitizer/asan_interface\.h"),
     (r"server/store/memtable\.c", r"sys/mman\.h"),
+    (r"sim/fiber\.c", r"sys/mman\.h|ucontext\.h|sanitizer/asan_interface\.h"),
     (r"core/base/digest\.c", r"sodium/crypto_generichash\.h"),
     (r"core/register/key\.c", r"sodium/crypto_shorthash\.h"),
     (r"codec/.*", r"isa-l(/\w+)?\.h|xxhash\.h"),
@@ -63,6 +64,7 @@ IMPURE_FILES = [
     SECURE_IMPURE_FILES,
     STORE_DISK_FILES,
     r"server/store/memtable\.c",  # maps huge pages
+    r"sim/fiber\.c",  # maps stacks
     r"sim/reports\.c",  # includes the table of metrics, whose struct has figures of the daemon
     r"core/base/check\.c",  # says which claim failed before it aborts
     r"core/text/(escape|json_writer)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given

@@ -1,0 +1,292 @@
+/*
+ * The checks of the automatic rebuild. They take machines, racks and faults from the simulated world, and do not use
+ * the judgement of reconfig/health/ or the domains of core/cluster/.
+ */
+#include "core/cluster/map_pools.h"
+#include "reconfig/health/rebuild.h"
+#include "reconfig/run/status/cluster_status.h"
+#include "sim/disaster/audit.h"
+#include "sim/disaster/commands.h"
+#include "sim/inside.h"
+
+#include <string.h>
+
+/* Longer than any round of a monitor with its pause and its edit, if no fault is deceptive. */
+#define ROUND_NS_MAX (30 * SECOND)
+/* Several rebuilds in a row, with clocks at half speed. */
+#define HEAL_NS (600 * SECOND)
+#define LOOK_NS (10 * SECOND)
+
+static uint32_t host_at(const struct sim *sim, const struct map *map, unsigned position)
+{
+    return host_of_id(sim, &map->hosts[position].id);
+}
+
+static bool is_empty(const struct sim *sim, const struct map *map, unsigned position)
+{
+    const uint32_t host_index = host_at(sim, map, position);
+    return host_is_up(sim, host_index) && sim->hosts[host_index].incarnation != map->hosts[position].incarnation;
+}
+
+static bool is_missing(const struct sim *sim, const struct map *map, unsigned position)
+{
+    const uint32_t host_index = host_at(sim, map, position);
+    return !host_is_up(sim, host_index) || sim->hosts[host_index].hardware.holds_commit || is_empty(sim, map, position);
+}
+
+static bool is_troubled(const struct sim *sim, const struct map *map, unsigned position)
+{
+    return is_missing(sim, map, position) || sim->hosts[host_at(sim, map, position)].hardware.has_lost_files;
+}
+
+/* Monitors need not notice a short time of service between two faults. */
+void rebuilds_watch_hosts(struct sim *sim)
+{
+    const struct map *map = sim->maps.latest;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        struct sim_hardware *hardware = &sim->hosts[i].hardware;
+        const int position = map_host_index(map, &sim->hosts[i].id);
+        if (position < 0 || map->hosts[position].weight == 0 || !is_empty(sim, map, (unsigned)position))
+            hardware->filled_ns = sim->now_ns;
+        if (position >= 0 && !is_troubled(sim, map, (unsigned)position))
+            continue;
+        if (hardware->trouble_end_ns == 0 || sim->now_ns - hardware->trouble_end_ns > ROUND_NS_MAX)
+            hardware->trouble_begin_ns = sim->now_ns;
+        hardware->trouble_end_ns = sim->now_ns;
+    }
+}
+
+/* ---------------------------------------------------------------- an edit */
+
+/* Whether the map wants more members of a shard on these hosts than the code tolerates. */
+static bool is_fatal(const struct sim *sim, const struct map *map, const struct map_pool *pool,
+                     const struct host_set *hosts)
+{
+    for (unsigned i = 0; i < pool->pool.shard_count; i++) {
+        unsigned count = 0;
+        for (unsigned j = 0; j < pool->pool.code.n; j++)
+            count += host_set_has(hosts, host_at(sim, map, pool->shards[i].members[j]));
+        if (count > code_tolerance(pool->pool.code))
+            return true;
+    }
+    return false;
+}
+
+static bool stops_a_pool(const struct sim *sim, const struct map *map, const struct host_set *hosts)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->state == POOL_READY && is_fatal(sim, map, pool, hosts))
+            return true;
+    return false;
+}
+
+/* The map's own shard must tolerate the losses that all pools do. */
+static void check_domain(struct sim *sim, const struct map *before, const struct map *map, enum domain_kind kind,
+                         uint32_t host_index)
+{
+    const struct host_set hosts = machines_domain(sim, kind, host_index);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const struct map_pool *former = map_pool_of_shard(before, pool->pool.shard_first);
+        if (pool->state != POOL_READY || code_tolerance(pool->pool.code) == 0 || !is_fatal(sim, map, pool, &hosts))
+            continue;
+        if (pool->pool.shard_first == MAP_SHARD ? !stops_a_pool(sim, before, &hosts)
+                                                : !is_fatal(sim, before, former, &hosts))
+            broken(sim, "fatal", "after map %llu (%.200s), pool %s no longer tolerates the loss of the %s of %s",
+                   (unsigned long long)map->serial, map->reason, pool->pool.name,
+                   kind == DOMAIN_RACK ? "rack" : "machine", host_name(sim, host_index));
+    }
+}
+
+static void check_cause(struct sim *sim, const struct map *map, uint32_t host_index, bool is_in_place)
+{
+    const struct sim_hardware *hardware = &sim->hosts[host_index].hardware;
+    if (sim->nemesis.enabled & FAULTS_DECEPTIVE)
+        return;
+    if (hardware->trouble_end_ns == 0 || sim->now_ns - hardware->trouble_end_ns > 2 * ROUND_NS_MAX)
+        broken(sim, "cause", "map %llu (%.200s) rebuilds %s, which serves", (unsigned long long)map->serial,
+               map->reason, host_name(sim, host_index));
+    else if (sim->now_ns + SECOND - hardware->trouble_begin_ns < map_rebuild_after_s(map) * SECOND)
+        broken(sim, "cause", "map %llu (%.200s) rebuilds %s, which has served until %llu ms ago",
+               (unsigned long long)map->serial, map->reason, host_name(sim, host_index),
+               (unsigned long long)((sim->now_ns - hardware->trouble_begin_ns) / MS));
+    for (uint32_t i = 0; i < sim->host_count && is_in_place; i++)
+        if (i != host_index && sim->now_ns - sim->hosts[i].hardware.filled_ns > map_rebuild_after_s(map) * SECOND)
+            broken(sim, "cause", "map %llu (%.200s) rebuilds %s in place, though %s is empty, too",
+                   (unsigned long long)map->serial, map->reason, host_name(sim, host_index), host_name(sim, i));
+}
+
+void rebuilds_watch_map(struct sim *sim, const struct map *before, const struct map *map)
+{
+    /* The rebalancer's own edits keep the author and the time of the last one. */
+    if (!sim->machines.has_monitors || strncmp(map->author, REBUILD_AUTHOR, strlen(REBUILD_AUTHOR)) != 0 ||
+        map->time_ns == before->time_ns)
+        return;
+    for (unsigned i = 0; i < before->host_count; i++) {
+        const struct map_host *was = &before->hosts[i];
+        const int position = map_host_index(map, &was->id);
+        const bool is_removed = !was->is_leaving && (position < 0 || map->hosts[position].is_leaving);
+        const bool is_in_place =
+            !was->is_leaving && !is_removed && map->hosts[position].incarnation != was->incarnation;
+        sim->report->machines.removed += is_removed;
+        sim->report->machines.in_place += is_in_place;
+        if (is_removed || is_in_place)
+            check_cause(sim, map, host_at(sim, before, i), is_in_place);
+    }
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        check_domain(sim, before, map, DOMAIN_MACHINE, i);
+        check_domain(sim, before, map, DOMAIN_RACK, i);
+    }
+    hardware_aim(sim);
+}
+
+void rebuilds_check_copies(struct sim *sim)
+{
+    struct host_set gone = {0};
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (sim->hosts[i].has_left)
+            host_set_add(&gone, i);
+    const struct slice key = sim->is_broken ? (struct slice){0} : audit_find_lost_value(sim, &gone);
+    if (key.at)
+        broken(sim, "copy", "the hosts of map %llu have too few fragments of the last acknowledged value of %.*s",
+               (unsigned long long)sim->maps.latest->serial, (int)key.bytes, (const char *)key.at);
+}
+
+/* ---------------------------------------------------------------- healing */
+
+/** The hosts of the map that need a rebuild. */
+struct damage {
+    struct host_set hosts;
+    unsigned count;
+    unsigned empty_count;
+    uint32_t example;
+    struct host_set missing; /* those that do not serve, and such hosts that are leaving */
+    unsigned missing_count;
+    struct host_set used; /* all hosts that have a weight */
+    unsigned used_count;
+};
+
+static struct damage find_damage(const struct sim *sim)
+{
+    const struct map *map = sim->maps.latest;
+    struct damage damage = {0};
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const uint32_t host_index = host_at(sim, map, i);
+        if (is_missing(sim, map, i)) {
+            host_set_add(&damage.missing, host_index);
+            damage.missing_count++;
+        }
+        if (map->hosts[i].weight == 0)
+            continue;
+        host_set_add(&damage.used, host_index);
+        damage.used_count++;
+        if (!is_troubled(sim, map, i))
+            continue;
+        host_set_add(&damage.hosts, damage.example = host_index);
+        damage.count++;
+        damage.empty_count += is_empty(sim, map, i);
+    }
+    return damage;
+}
+
+/* The number of the domain's hosts, if all are missing; otherwise 0. */
+static unsigned count_dark(const struct sim *sim, const struct damage *damage, enum domain_kind kind,
+                           uint32_t host_index)
+{
+    const struct host_set domain = machines_domain(sim, kind, host_index);
+    unsigned count = 0;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (!host_set_has(&domain, i) || !host_set_has(&damage->used, i))
+            continue;
+        if (!host_set_has(&damage->missing, i))
+            return 0;
+        count++;
+    }
+    return count;
+}
+
+static bool looks_like_outage(const struct sim *sim, const struct damage *damage)
+{
+    unsigned machine_size = 1;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (sim->machines.rack_count > 0 && count_dark(sim, damage, DOMAIN_RACK, i) > 1)
+            return true;
+        machine_size = (unsigned)u64_max(machine_size, count_dark(sim, damage, DOMAIN_MACHINE, i));
+    }
+    const unsigned failure_count = damage->missing_count + 1 - machine_size;
+    return failure_count > 1 && 4 * failure_count > damage->used_count;
+}
+
+/* Whether the pool's sound hosts allow a shard that tolerates the loss of any machine and rack. */
+static bool has_hosts_left(const struct sim *sim, const struct damage *damage, const struct map_pool *pool)
+{
+    const struct map *map = sim->maps.latest;
+    unsigned counts[MACHINE_COUNT_MAX + 1] = {0};
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const uint32_t host_index = host_at(sim, map, i);
+        const struct sim_hardware *hardware = &sim->hosts[host_index].hardware;
+        if (map_pool_may_use(map, pool, i) && !host_set_has(&damage->hosts, host_index))
+            count += counts[hardware->rack ? hardware->rack : hardware->machine]++ < code_tolerance(pool->pool.code);
+    }
+    return count >= pool->pool.code.n;
+}
+
+/* Whether none of the manual's exceptions can apply. */
+static bool is_promised(const struct sim *sim, const struct damage *damage)
+{
+    const struct map *map = sim->maps.latest;
+    if (damage->empty_count > 0)
+        return damage->count == 1 && damage->missing_count == 1;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->pool.shard_first != MAP_SHARD && pool->state != POOL_DELETING && !has_hosts_left(sim, damage, pool))
+            return false;
+    return !looks_like_outage(sim, damage);
+}
+
+/* Whether `status` says why the hosts are not rebuilt. `why` gets one reason. */
+static bool is_explained(struct sim *sim, const struct damage *damage, char why[REBUILD_WHY_BYTES])
+{
+    static struct cluster_status status;
+    struct rebuild_outlook outlook = {0};
+    if (commands_status(sim, &status))
+        outlook = rebuild_outlook_of(&status.view);
+    view_drop(&status.view);
+    snprintf(why, REBUILD_WHY_BYTES, "%s", outlook.obstacle[0] ? outlook.obstacle : outlook.empty_obstacle);
+    return (damage->empty_count == 0 || outlook.empty_obstacle[0]) &&
+           (damage->empty_count == damage->count || outlook.obstacle[0]);
+}
+
+void rebuilds_await(struct sim *sim)
+{
+    char why[REBUILD_WHY_BYTES] = "";
+    char work[SIM_WHY_BYTES] = "";
+    if (sim->report->fault_counts[FAULT_RECONFIG] > 0)
+        editors_end_pause(sim);
+    const uint64_t until_ns = sim->now_ns + HEAL_NS;
+    for (uint64_t look_ns = sim->now_ns + LOOK_NS; !sim->is_broken; sim_pass(sim, SECOND)) {
+        const struct damage damage = find_damage(sim);
+        const bool is_late = sim->now_ns >= until_ns;
+        if (damage.count == 0 && !maps_find_work(sim, work)) {
+            sim->report->machines.healed++;
+            break;
+        }
+        if (sim->now_ns < look_ns && !is_late)
+            continue;
+        look_ns = sim->now_ns + LOOK_NS;
+        workload_allow(sim, 2);
+        if (damage.count > 0 && (is_late || !is_promised(sim, &damage)) && is_explained(sim, &damage, why) &&
+            !is_late) {
+            trace_note(sim, "the cluster needs its admin: %s", why);
+            sim->report->machines.held_up++;
+            break;
+        }
+        if (is_late && damage.count > 0)
+            broken(sim, "heal", "%s is not rebuilt after %llu s without faults; status names %.200s",
+                   host_name(sim, damage.example), (unsigned long long)(HEAL_NS / SECOND),
+                   why[0] ? why : "no obstacle");
+        else if (is_late)
+            broken(sim, "heal", "map %llu, after %llu s without faults: %.300s",
+                   (unsigned long long)sim->maps.latest->serial, (unsigned long long)(HEAL_NS / SECOND), work);
+    }
+    rebuilds_check_copies(sim);
+}
