@@ -110,7 +110,9 @@ void ssh_hang_up(struct ssh *ssh)
 {
     if (!ssh->channel)
         return;
-    if (channel_state(ssh->channel) != CHANNEL_OPEN || !channel_is_greeted(ssh->channel))
+    /* An agent of another build also ends with its input. */
+    const enum channel_state state = channel_state(ssh->channel);
+    if (state != CHANNEL_OTHER_BUILD && (state != CHANNEL_OPEN || !channel_is_greeted(ssh->channel)))
         (void)!process_signal(ssh->process, SIGKILL); /* there is no agent to wait for */
     channel_destroy(ssh->channel);
     ssh->channel = NULL;

@@ -180,7 +180,7 @@ class OnMachines(unittest.TestCase):
 
     def test_a_machine_that_cannot_be_used_is_named_with_the_reason(self):
         bed, _ = self.make(1)  # Nothing gets measured, so each new testbed may use the same directory.
-        (bed.dir / "areg-lab").write_text("#!/bin/sh\necho welcome; echo areg-lab agent 0.0.1; exec cat >/dev/null\n")
+        (bed.dir / "areg-lab").write_text("#!/bin/sh\necho welcome; echo areg-lab agent 0.0.1; cat >/dev/null\n")
         (bed.dir / "areg-lab").chmod(0o755)
         dash = f'{{ ssh = "-oProxyCommand=touch {bed.dir}/pwned"; address = "10.9.0.1"; }}'
         for host, programs, said in ((1, bed.dir / "none", "none/areg-lab"), (1, bed.dir, "has areg-lab 0.0.1, but"),
