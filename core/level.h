@@ -10,7 +10,8 @@
 
 /** What the hosts of only some levels can do. An optional field whose zero does no harm needs no feature. */
 enum feature {
-    FEATURE_GROWS_MAP = 1 << 0, /* it lets the map's shard grow, until that tolerates as many failures as every pool */
+    FEATURE_GROWS_MAP = 1 << 0,  /* it lets the map's shard grow, until that tolerates as many failures as every pool */
+    FEATURE_JOINS_LATE = 1 << 1, /* it joins a configuration that was made while it was down */
 };
 
 struct level_row {
@@ -31,7 +32,7 @@ static inline struct level_row level_row(uint32_t level)
 {
     static const struct level_row rows[LEVEL_OWN + 1] = {
         [0] = {LEVEL_FIRST_RELEASE, 0},
-        [1] = {"0.4.0", FEATURE_GROWS_MAP},
+        [1] = {"0.4.0", FEATURE_GROWS_MAP | FEATURE_JOINS_LATE},
     };
     return rows[level < LEVEL_OWN ? level : LEVEL_OWN];
 }

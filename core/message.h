@@ -479,6 +479,13 @@ struct watch_reply {
     bool shows_versions; /* as the request asks. Only clients of 0.3.0 read it */
 };
 
+/** READ_CONFIG. */
+struct config_reply {
+    bool is_restored;                        /* the host's data of this configuration comes from an accepted copy */
+    uint8_t incarnation_count;               /* 0, or one for each member if the configuration names none */
+    uint64_t incarnations[MEMBER_COUNT_MAX]; /* as the members have registered with this host; 0: one has not */
+};
+
 struct reply {
     enum message_kind kind; /* of the request */
     uint64_t op;
@@ -488,6 +495,7 @@ struct reply {
     struct link next;
     uint64_t ceiling_z;  /* LIST_KEYS, RESCUE: a crash may lift all tags to this. Clients before 0.3.0 skip it */
     bool needs_no_flush; /* never on the wire: a CLAIM has promised nothing that a crash must leave */
+    uint32_t late_slot;  /* never on the wire: the request has made the host join the configuration in this slot late */
     union {
         struct hello_reply hello;
         struct tag_reply tag;
@@ -499,8 +507,8 @@ struct reply {
         struct settle_reply settle;
         struct allow_reply allow;
         struct watch_reply watch;
+        struct config_reply config;
         struct voters handoffs; /* PUT_DATA: all that the member has of this tag, or HANDOFFS_ALL */
-        bool is_restored;       /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
         uint64_t map_serial;    /* REPLY_OLD_MAP */
         uint64_t run;           /* of the host. JOIN; FINALIZE: 0 if it is recorded; else it must name this */
         enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */

@@ -307,6 +307,8 @@ void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct re
     if (!fence)
         return;
     fence_note_write(fence, request, reply);
+    if (reply->late_slot != 0)
+        numbers_watch_late_join(sim, host_index, request);
     const bool is_vote = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;
     if (is_vote && reply->status == REPLY_OK && reply->consensus.is_granted)
         numbers_watch_vote(sim, host_index, request);

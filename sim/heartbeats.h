@@ -93,6 +93,8 @@ uint64_t numbers_own_count(struct store_txn *txn);
 bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index);
 /** The fence of a host or copy has begun with this disk. */
 void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new);
+/** This request has made the host join a configuration late. */
+void numbers_watch_late_join(struct sim *sim, uint32_t host_index, const struct request *request);
 /** The host has taken this roll call, and no longer waits for the members that are gone. */
 void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request);
 /** After each event of a fence: it is right about being fenced, and admits votes only as the rules allow. */

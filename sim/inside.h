@@ -512,6 +512,7 @@ struct sim_change {
     uint32_t begun_count; /* changes that had begun when it ended or was lost */
     struct config wanted;
     struct host_set wanted_hosts;
+    struct voters optional;
     uint32_t floor; /* largest finalized index that any reconfiguration had returned when this one began */
     enum areg_error error;
     uint32_t current; /* result: the last finalized configuration, or CONFIG_NONE */
@@ -529,6 +530,7 @@ struct wish {
     unsigned delta;
     unsigned count;
     uint32_t hosts[SIM_HOST_MAX];
+    struct voters optional; /* positions in `hosts`: as in struct client_change */
 };
 
 /** The kind that the pools of a run have in the end, unless they stay plain. */

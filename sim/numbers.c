@@ -89,6 +89,14 @@ void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn 
     }
 }
 
+void numbers_watch_late_join(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const uint32_t number = sequence_number(sim, request->descriptor);
+    take_unjudged(sim, host_index, number);
+    voters_add(&sim->configs[number]->unjudged, (unsigned)sequence_member(sim->configs[number], host_index));
+    sim->hosts[host_index].heartbeat.unjudged_count++;
+}
+
 void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);

@@ -105,7 +105,10 @@ static bool question_is_quorum(const struct ask *ask, struct voters members)
     switch (ask->kind) {
     case ASK_JOIN:
     case ASK_GREET:
-        return voters_count(members) == ask->config->member_count;
+        return voters_count(members) == ask->config->member_count ||
+               (voters_count(voters_union(members, ask->question->named)) == ask->config->member_count &&
+                code_is_quorum(ask->config->code, QUORUM_WRITE, members) &&
+                code_is_quorum(ask->config->code, QUORUM_DECIDE, members));
     case ASK_TRANSFER:
         return members.bits != 0;
     case ASK_ROLL_CALL:
@@ -206,6 +209,16 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
     }
 }
 
+/* A directory that was refused may have registered with a few members, so a member's own word counts most. */
+static void note_read(struct ask *ask, unsigned member_index, const struct config_reply *reply)
+{
+    uint64_t *registered = ask->question->registered;
+    ask->question->is_restored |= reply->is_restored;
+    for (unsigned i = 0; i < reply->incarnation_count; i++)
+        if (reply->incarnations[i] != 0 && (registered[i] == 0 || i == member_index))
+            registered[i] = reply->incarnations[i];
+}
+
 static void forget_reports(struct config_question *question)
 {
     memset(question->parts_given, 0, sizeof question->parts_given);
@@ -266,7 +279,7 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
         note_run(ask, member_index, reply->run);
         break;
     case ASK_READ_CONFIG:
-        ask->question->is_restored |= reply->is_restored;
+        note_read(ask, member_index, &reply->config);
         break;
     case ASK_READ_MAP:
         *ask->question->copy = slice_ref(reply->payload);
@@ -431,7 +444,8 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
     case ASK_GREET:
     case ASK_WRITE_MAP:
         for (unsigned i = 0; i < ask->config->member_count && ask->state == ASK_WAITING; i++)
-            if (!voters_has(ask->replied, i) && ask->members[i].status == REPLY_INVALID)
+            if (!voters_has(voters_union(ask->replied, ask->question->named), i) &&
+                ask->members[i].status == REPLY_INVALID)
                 ask_fail(ask, AREG_EINVAL);
         break;
     case ASK_REGISTER:
@@ -460,7 +474,7 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
 {
     CHECK(kind >= ASK_READ_CONFIG);
     const enum areg_error error = ask_begin_question(ask, options, &config_ask, kind, question, now_ns);
-    if (kind == ASK_FINALIZE || kind == ASK_REGISTER || kind == ASK_TRANSFER)
+    if (kind == ASK_JOIN || kind == ASK_FINALIZE || kind == ASK_REGISTER || kind == ASK_TRANSFER)
         ask->patience_ns = ASK_PATIENCE_NS;
     return error;
 }

@@ -35,7 +35,8 @@ struct config_question {
     size_t accepted_bytes;                                 /* 0: that was an empty vote, or nobody has voted */
     struct voters promisers;                               /* PREPARE: the members that have granted the ballot */
 
-    bool is_restored; /* READ_CONFIG: set if a member's data comes from an accepted copy */
+    bool is_restored;                      /* READ_CONFIG: set if a member's data comes from an accepted copy */
+    uint64_t registered[MEMBER_COUNT_MAX]; /* READ_CONFIG: incarnations that the configuration does not name; or 0 */
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
@@ -45,7 +46,7 @@ struct config_question {
     struct slice *copy;                      /* READ_MAP: gets a reference to the payload */
     struct registration registration;        /* REGISTER */
 
-    struct voters named;        /* ROLL_CALL: members that need not answer */
+    struct voters named;        /* GREET, JOIN, ROLL_CALL: members that need not answer */
     struct roll_call roll_call; /* ROLL_CALL: to send */
     struct voters present;      /* ROLL_CALL: the result */
     struct voters strangers;    /* ROLL_CALL: members that run, but do not know the configuration */
@@ -71,9 +72,10 @@ struct config_question {
 #define TRANSFER_SILENCE_NS UINT64_C(3000000000)
 
 /**
- * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
- * the record survives the tolerated loss of disks. ROLL_CALL needs a QUORUM_WRITE, or all members that are not named.
- * TRANSFER needs a QUORUM_WRITE if it finds earlier progress. The other kinds need a QUORUM_DECIDE.
+ * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members that are not named, and a quorum. REGISTER
+ * needs enough other members that the record survives the tolerated loss of disks. ROLL_CALL needs a QUORUM_WRITE, or
+ * all members that are not named. TRANSFER needs a QUORUM_WRITE if it finds earlier progress. The other kinds need a
+ * QUORUM_DECIDE.
  *
  * AREG_EACCES    a member has recorded another incarnation (REGISTER)
  * AREG_EBUSY     another proposer has a larger ballot

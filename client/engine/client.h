@@ -193,9 +193,11 @@ struct client_change {
     struct slice target;         /* FOUND, FINALIZE: an encoded configuration */
     struct config_id expected;   /* CHANGE: the configuration that it was planned for; AREG_ESTALE if another one is
                                     current by now */
-    bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
-    uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
-    bool sets_pace;              /* CHANGE, FINISH: also without a limit, workers take that rate, and `is_paused` */
+    struct voters optional; /* CHANGE: positions in `wanted` of members that stay, and may join late. They keep their
+                               incarnations, unless `wanted` names one */
+    bool is_held;           /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
+    uint64_t bytes_per_s;   /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
+    bool sets_pace;         /* CHANGE, FINISH: also without a limit, workers take that rate, and `is_paused` */
     bool is_paused;
     bool yields_to_rescue; /* CHANGE, FINISH: end with AREG_ESTALE if a rescue is pending, which has its own pace */
     uint32_t config_index; /* LINK */

@@ -30,6 +30,7 @@ struct reconfiguration {
     enum step step;
     uint64_t named_incarnations[MEMBER_COUNT_MAX]; /* in `wanted`, before the members were greeted */
     struct config wanted;
+    struct voters optional; /* positions in `wanted` */
     struct config_id expected;
     uint32_t config_index;
     uint64_t map_serial;
@@ -75,6 +76,11 @@ bool floor_needs_scan(const struct reconfiguration *reconfiguration);
 void floor_keep_scanned(struct operation *operation);
 /** The `floor_z` of the wanted configuration. */
 uint64_t floor_choose(const struct reconfiguration *reconfiguration);
+
+/** The incarnation that this member of `wanted` keeps, if the change need not wait for it; otherwise 0. */
+uint64_t optional_incarnation(const struct reconfiguration *reconfiguration, unsigned member_index);
+/** The members that have such an incarnation. */
+struct voters optional_members(const struct reconfiguration *reconfiguration);
 
 /** End the operation. Its outcome always names the end of the sequence, as far as it is known. */
 void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error);

@@ -85,6 +85,7 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
         made->wanted = *op->change.wanted;
     for (unsigned i = 0; i < made->wanted.member_count; i++)
         made->named_incarnations[i] = made->wanted.members[i].incarnation;
+    made->optional = op->change.optional;
     made->is_rescue = op->change.rescue != NULL;
     if (op->change.rescue)
         made->rescue = *op->change.rescue;
@@ -274,6 +275,7 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
         return;
     }
     reconfiguration->question.cluster = client->cluster->digest;
+    reconfiguration->question.named = optional_members(reconfiguration);
     view_set(&reconfiguration->target, make_target(client, operation, NULL));
     begin(client, operation, STEP_GREET, now_ns);
 }
@@ -294,6 +296,10 @@ static void scan(struct client *client, struct operation *operation, uint64_t no
 static void after_greet(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
+    for (struct voters left = reconfiguration->question.named; left.bits;) {
+        const unsigned member_index = voters_take_first(&left);
+        reconfiguration->question.incarnations[member_index] = optional_incarnation(reconfiguration, member_index);
+    }
     /* Only an admin rebuilds a host. */
     for (unsigned i = 0; i < reconfiguration->wanted.member_count && config_is_compaction(&reconfiguration->wanted);
          i++) {

@@ -114,7 +114,8 @@ bool reconfigure_meets_fence(const struct client *client, struct operation *oper
     for (unsigned i = 0; i < target->config.member_count; i++) {
         const enum fence_state fence = client->peers[target->peers[i]].fence;
         const char *id = target->config.members[i].id.text;
-        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i))
+        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i) ||
+            voters_has(operation->reconfiguration->question.named, i))
             continue;
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "

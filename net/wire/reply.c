@@ -90,6 +90,34 @@ static void get_entries(struct field_reader *reader, void *message)
 
 static const struct body_codec entries = {.put = put_entries, .get = get_entries};
 
+static bool has_incarnations(const void *message)
+{
+    return ((const struct reply *)message)->config.incarnation_count > 0;
+}
+
+static void put_incarnations(struct bytes_writer *writer, const void *message)
+{
+    const struct config_reply *config = &((const struct reply *)message)->config;
+    field_put_array(writer, config->incarnation_count);
+    for (unsigned i = 0; i < config->incarnation_count; i++)
+        field_put_number(writer, config->incarnations[i]);
+}
+
+static void get_incarnations(struct field_reader *reader, void *message)
+{
+    struct config_reply *config = &((struct reply *)message)->config;
+    const uint32_t count = field_open_array(reader, "the incarnations are not an array");
+    if (count > MEMBER_COUNT_MAX)
+        field_fail(reader, "too many incarnations");
+    for (; !reader->why && config->incarnation_count < count; config->incarnation_count++)
+        config->incarnations[config->incarnation_count] =
+            field_get_number(reader, UINT64_MAX, "an incarnation is not a number");
+    field_close_array(reader);
+}
+
+static const struct body_codec incarnations = {
+    .is_set = has_incarnations, .put = put_incarnations, .get = get_incarnations};
+
 static void put_fragment_tag(struct bytes_writer *writer, const void *message)
 {
     if (data_of(message)->has_fragment)
@@ -252,7 +280,9 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
         OPTIONAL(keys.has_gap, "`has gap` is not a boolean"),
         CEILING)},
     [MESSAGE_STATUS] = {SEALED_PAYLOAD(STATUS_BYTES_MAX)},
-    [MESSAGE_READ_CONFIG] = {.body = BODY(OPTIONAL(is_restored, "`is restored` is not a boolean"))},
+    [MESSAGE_READ_CONFIG] = {.body = BODY(
+        OPTIONAL(config.is_restored, "`is restored` is not a boolean"),
+        OPTIONAL_CODEC(incarnations))},
     [MESSAGE_PREPARE] = {.problem = consensus_problem, .body = BODY(VOTE, OPTIONAL_CODEC(disguised_empty_vote))},
     [MESSAGE_ACCEPT] = {.problem = consensus_problem, .body = BODY(VOTE)},
     [MESSAGE_JOIN] = {.body = BODY(RUN)},

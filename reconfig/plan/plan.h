@@ -17,6 +17,7 @@ struct plan {
     struct voters receiving; /* positions in `wanted`: all other holders, which are sent new fragments */
     struct voters leaving;   /* positions in `base`: hosts that the shard no longer needs afterwards */
     bool is_leaver_down;     /* one of these does not serve, so its fragments cannot be copied */
+    struct voters absent;    /* positions in `wanted`: hosts of `keeping` that are down, and join when they are back */
 
     /* Estimates from the hosts' status; 0: unknown, or no data. */
     uint64_t value_bytes; /* the mean size of the shard's values */

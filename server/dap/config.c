@@ -40,6 +40,14 @@ enum areg_error config_answer_next(const struct seat *seat, struct reply *reply)
     return AREG_OK;
 }
 
+enum areg_error config_answer_read(const struct seat *seat, struct reply *reply)
+{
+    const bool names_none = seat->config->members[seat->member_index].incarnation == 0;
+    reply->config.is_restored = seat->is_restored;
+    reply->config.incarnation_count = names_none ? seat->config->member_count : 0;
+    return names_none ? store_incarnations_get(seat->txn, seat->slot, reply->config.incarnations) : AREG_OK;
+}
+
 enum areg_error config_answer_write(const struct seat *seat, const struct request *request, struct reply *reply,
                                     struct config_effect *effect)
 {

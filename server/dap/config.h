@@ -31,6 +31,9 @@ struct config_effect {
  */
 enum areg_error config_answer_next(const struct seat *seat, struct reply *reply) MUST_USE;
 
+/** READ_CONFIG, after config_answer_next(). */
+enum areg_error config_answer_read(const struct seat *seat, struct reply *reply) MUST_USE;
+
 /** WRITE_CONFIG [put-config]. */
 enum areg_error config_answer_write(const struct seat *seat, const struct request *request, struct reply *reply,
                                     struct config_effect *effect) MUST_USE;

@@ -3,6 +3,7 @@
  * (docs/internals/protocol.md, "Changing the configuration"). A retired configuration must never be recreated empty.
  */
 #include "core/base/check.h"
+#include "core/plant.h"
 #include "server/dap/answer.h"
 #include "server/dap/config.h"
 #include "server/dap/history.h"
@@ -123,32 +124,74 @@ enum areg_error configurations_load(struct replica *replica, struct store_txn *t
 
 /* ---------------------------------------------------------------- joining and retiring */
 
+static bool has_room_to_join(const struct replica *replica)
+{
+    return replica->memberships.count + replica->memberships.joining_count < MEMBERSHIP_COUNT_MAX;
+}
+
+static enum areg_error add_membership(struct replica *replica, struct store_txn *txn, const struct config *config,
+                                      struct slice descriptor, uint32_t *slot)
+{
+    store_raise_format_for(txn, config);
+    const enum areg_error error = store_config_put(txn, config->id, descriptor, slot);
+    if (error != AREG_OK)
+        return error;
+    replica->changes_configs = true;
+    hint_feed_add_change(&replica->hints, config->shard, *slot, HINT_CONFIG);
+    const unsigned member_index = (unsigned)config_member_index(config, &replica->host);
+    return memberships_join(&replica->memberships, config, *slot, member_index) ? AREG_OK : AREG_ENOMEM;
+}
+
 static enum areg_error join(struct replica *replica, struct store_txn *txn, const struct request *request,
                             struct reply *reply)
 {
-    struct memberships *memberships = &replica->memberships;
     const struct joiner joiner = {
         .cluster = replica->cluster->digest, .host = replica->host, .incarnation = replica->incarnation};
     struct config joined;
     struct config_effect effect;
     uint32_t slot;
-    enum areg_error error = config_validate_join(txn, &joiner, request, reply, &joined, &effect);
+    const enum areg_error error = config_validate_join(txn, &joiner, request, reply, &joined, &effect);
     if (reply->status == REPLY_OK)
         reply->run = replica->run;
     if (error != AREG_OK || !effect.is_news)
         return error;
-    if (memberships->count + memberships->joining_count >= MEMBERSHIP_COUNT_MAX) {
-        reply->status = REPLY_BUSY;
+    if (has_room_to_join(replica))
+        return add_membership(replica, txn, &joined, request->descriptor, &slot);
+    reply->status = REPLY_BUSY;
+    return AREG_OK;
+}
+
+/*
+ * Only a host that is still in an earlier configuration has missed the join. Any other has had this one before, or
+ * was restored, and may have forgotten what it has acknowledged there.
+ */
+static bool has_missed_join(const struct replica *replica, const struct config *decided)
+{
+    const int own = config_member_index(decided, &replica->host);
+    if (own < 0 || !dap_answer_of(decided->code) ||
+        (decided->members[own].incarnation != replica->incarnation && !PLANTED(PLANT_JOINS_LATE_EMPTIED)))
+        return false;
+    const struct membership *known = memberships_of_shard(&replica->memberships, decided->shard);
+    for (; known; known = memberships_older(known))
+        if (known->stage == MEMBERSHIP_ACTIVE && known->config.index < decided->index && !known->is_restored)
+            return true;
+    return false;
+}
+
+/* The request has shown a decided configuration (docs/internals/protocol.md, "Joining late"). */
+static enum areg_error join_if_missed(struct replica *replica, struct store_txn *txn, const struct request *request,
+                                      struct reply *reply)
+{
+    struct config decided;
+    uint32_t slot;
+    if (config_decode(request->descriptor, &decided) != AREG_OK || !has_missed_join(replica, &decided) ||
+        !has_room_to_join(replica))
         return AREG_OK;
-    }
-    store_raise_format_for(txn, &joined);
-    error = store_config_put(txn, joined.id, request->descriptor, &slot);
-    if (error != AREG_OK)
+    const enum areg_error error = store_config_find(txn, decided.id, &slot);
+    if (error != AREG_ENOTFOUND)
         return error;
-    replica->changes_configs = true;
-    hint_feed_add_change(&replica->hints, joined.shard, slot, HINT_CONFIG);
-    const unsigned member_index = (unsigned)config_member_index(&joined, &replica->host);
-    return memberships_join(memberships, &joined, slot, member_index) ? AREG_OK : AREG_ENOMEM;
+    replica->worker_gets_news = true;
+    return add_membership(replica, txn, &decided, request->descriptor, &reply->late_slot);
 }
 
 /* `final` is finalized: end this membership's transfer unless it is later, and retire it if it is older or a rival. */
@@ -221,6 +264,8 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     error = configurations_touch(replica, final.shard);
     if (error == AREG_OK)
         error = keep_on_finalize(memberships, txn, &final, earlier, replica->found_slot);
+    if (error == AREG_OK)
+        error = join_if_missed(replica, txn, request, reply);
     struct membership *known = memberships_of_shard(memberships, final.shard);
     for (; known && error == AREG_OK; known = memberships_older(known))
         error = supersede(replica, known, txn, &final, request->descriptor);
@@ -317,6 +362,8 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
             hint_feed_add_change(&replica->hints, request->shard, seat->slot, HINT_SUCCESSOR);
         error = config_answer_write(seat, request, reply, &effect);
         memberships_find(&replica->memberships, request->shard, request->config)->has_heard_successor = true;
+        if (error == AREG_OK && reply->status == REPLY_OK)
+            error = join_if_missed(replica, seat->txn, request, reply);
         break;
     case MESSAGE_PREPARE:
         error = config_answer_prepare(seat, request, reply);

@@ -34,6 +34,7 @@ struct group {
     struct contact_group members;
     uint32_t slot;
     bool is_open;       /* the host has been judged for it */
+    bool is_late;       /* the host has joined it late */
     bool is_forced;     /* by a rescue: the survivors stand for a deciding quorum */
     bool has_successor; /* on the disk, at the last fence_follow() */
     bool must_register; /* likewise */
@@ -52,6 +53,7 @@ struct fence {
     enum fence_state state;
     struct verdict verdict;
     uint64_t patience_end_ns; /* UINT64_MAX: that has passed */
+    uint64_t late_end_ns;     /* the same for the groups that the host has joined late */
     struct past past;
     struct commit_number told; /* the latest number of this host that has left it */
     uint64_t vote_count;       /* of the commit with the last vote */
@@ -60,6 +62,8 @@ struct fence {
     unsigned group_count;
     unsigned closed_count; /* of groups */
     struct group *groups;
+    uint32_t followed_slot; /* the largest that fence_follow() has seen */
+    uint32_t late_slot;     /* of the last configuration that the host has joined late */
 
     bool has_news;     /* numbers or the verdict wait for a transaction */
     uint64_t store_ns; /* when to make one for them; UINT64_MAX: there is no need */
@@ -68,6 +72,7 @@ struct fence {
         bool has_vote;
         bool has_hearsay;
         bool has_verdict;
+        uint32_t late_slot;
     } txn; /* the open write transaction */
 
     struct hearsay hearsay;
@@ -107,9 +112,9 @@ static void judge(struct fence *fence)
     if (fence->state == FENCE_WENT_BACK || fence_admits_all(fence))
         return;
     const bool has_all = has_all_answers(fence);
-    const bool has_waited = fence->patience_end_ns == UINT64_MAX;
     fence->closed_count = 0;
     for (struct group *group = fence->groups; group < fence->groups + fence->group_count; group++) {
+        const bool has_waited = (group->is_late ? fence->late_end_ns : fence->patience_end_ns) == UINT64_MAX;
         group->is_open |= has_all || (has_waited && has_quorum(fence, group));
         fence->closed_count += !group->is_open;
     }
@@ -143,9 +148,15 @@ enum fence_state fence_state(const struct fence *fence)
     return fence->state;
 }
 
+/* Other threads find a membership from its commit on, before fence_follow() has made its group. */
+static bool lacks_late_group(const struct fence *fence)
+{
+    return fence->txn.late_slot > fence->followed_slot || fence->late_slot > fence->followed_slot;
+}
+
 bool fence_admits_all(const struct fence *fence)
 {
-    return fence->state == FENCE_NONE && fence->closed_count == 0;
+    return fence->state == FENCE_NONE && fence->closed_count == 0 && !lacks_late_group(fence);
 }
 
 static struct group *find_group(const struct fence *fence, struct config_id id)
@@ -176,7 +187,7 @@ bool fence_admits(const struct fence *fence, const struct request *request)
         return fence->state == FENCE_NONE || fence->patience_end_ns == UINT64_MAX;
     if (fence->state == FENCE_WAITING)
         return false;
-    return !group || group->is_open || message_is_note(request->kind);
+    return (group ? group->is_open : !lacks_late_group(fence)) || message_is_note(request->kind);
 }
 
 /* To older clients, a fenced host looks like one with an empty disk. They soon repeat a request after BUSY. */
@@ -240,8 +251,11 @@ static unsigned follow_groups(struct fence *fence, const struct config_snapshot 
 {
     unsigned count = 0;
     unsigned known = 0;
+    fence->closed_count = 0;
     for (uint32_t i = 0; i < configs->joined_count; i++) {
         const struct config_entry *entry = &configs->joined[i];
+        const bool is_late = entry->slot <= fence->late_slot;
+        fence->followed_slot = entry->slot > fence->followed_slot ? entry->slot : fence->followed_slot;
         if (entry->next == LINK_FINALIZED)
             continue;
         while (known < fence->group_count && fence->groups[known].slot < entry->slot)
@@ -249,7 +263,9 @@ static unsigned follow_groups(struct fence *fence, const struct config_snapshot 
         struct group *group = &groups[count++];
         *group = known < fence->group_count && fence->groups[known].slot == entry->slot
                      ? fence->groups[known]
-                     : (struct group){.slot = entry->slot, .is_open = fence->state == FENCE_NONE};
+                     : (struct group){
+                           .slot = entry->slot, .is_open = fence->state == FENCE_NONE && !is_late, .is_late = is_late};
+        fence->closed_count += !group->is_open;
         group->has_successor = entry->next == LINK_PENDING;
         group->must_register = entry->must_register;
         contacts_add_entry(fence->contacts, entry, &group->members);
@@ -378,6 +394,10 @@ void fence_tick(struct fence *fence, uint64_t now_ns)
         fence->patience_end_ns = UINT64_MAX;
         judge(fence);
     }
+    if (now_ns >= fence->late_end_ns) {
+        fence->late_end_ns = UINT64_MAX;
+        judge(fence);
+    }
 }
 
 /* A host stores nothing that it hears before it is judged. */
@@ -388,7 +408,7 @@ static uint64_t commit_ns(const struct fence *fence)
 
 uint64_t fence_wake_ns(const struct fence *fence)
 {
-    return u64_min(fence->patience_end_ns, commit_ns(fence));
+    return u64_min(u64_min(fence->patience_end_ns, fence->late_end_ns), commit_ns(fence));
 }
 
 /* ---------------------------------------------------------------- hearing */
@@ -627,6 +647,8 @@ void fence_note_write(struct fence *fence, const struct request *request, struct
     const enum message_kind kind = request->kind;
     fence->txn.is_numbered |= !reply->needs_no_flush && kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK &&
                               kind != MESSAGE_HAND_BACK && kind != MESSAGE_SCRUBBED && kind != MESSAGE_TIMER_ENDED;
+    if (reply->late_slot != 0 && !PLANTED(PLANT_JOINS_LATE_UNJUDGED))
+        fence->txn.late_slot = reply->late_slot;
     if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
         reply->consensus.is_granted && !note_vote(fence, request))
         *reply = reply_for(request, REPLY_BUSY);
@@ -678,6 +700,10 @@ void fence_settle(struct fence *fence, uint64_t now_ns, bool is_committed)
 {
     if (fence->txn.has_vote)
         settle_votes(fence, is_committed);
+    if (is_committed && fence->txn.late_slot != 0) {
+        fence->late_slot = fence->txn.late_slot;
+        fence->late_end_ns = now_ns + FENCE_PATIENCE_NS;
+    }
     if (is_committed && fence->txn.is_numbered && !PLANTED(PLANT_NUMBER_BEFORE_COMMIT))
         past_advance(&fence->past, fence->with.run);
     if (is_committed && fence->txn.has_hearsay) {
@@ -717,6 +743,7 @@ enum areg_error fence_create(struct fence **fence, const struct fence_options *o
         return AREG_ENOMEM;
     made->with = *options;
     made->patience_end_ns = now_ns + FENCE_PATIENCE_NS;
+    made->late_end_ns = UINT64_MAX;
     made->contacts = contacts;
     made->store_ns = UINT64_MAX;
     enum areg_error error = past_load(&made->past, txn);

@@ -133,6 +133,7 @@ void reply_begin(const struct request *request, struct reply *reply)
     reply->next = (struct link){0};
     reply->ceiling_z = 0;
     reply->needs_no_flush = false;
+    reply->late_slot = 0;
     reply->payload = (struct slice){0};
 }
 
@@ -238,8 +239,7 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
         reply->ceiling_z = ceilings_shown_z(membership);
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
-        reply->is_restored = seat.is_restored;
-        return AREG_OK;
+        return config_answer_read(&seat, reply);
     case MESSAGE_RESCUE:
         reply->ceiling_z = ceilings_shown_z(membership);
         return AREG_OK;

@@ -199,6 +199,29 @@ static void hear(struct task *task, struct slice descriptor)
     shard->noted_load = poll->load_count;
 }
 
+static bool has_joined(const struct config_snapshot *configs, struct config_id id)
+{
+    for (uint32_t i = 0; i < configs->joined_count; i++)
+        if (config_id_equal(configs->joined[i].id, id))
+            return true;
+    return false;
+}
+
+/* A member that has missed the join catches up when it stores the successor. The next poll repeats a lost note. */
+static void hear_pending(struct task *task, struct slice descriptor)
+{
+    struct config pending;
+    const int own =
+        config_decode(descriptor, &pending) == AREG_OK ? config_member_index(&pending, &task->host->self.host) : -1;
+    if (own < 0 || pending.members[own].incarnation != task->host->self.incarnation ||
+        has_joined(((struct config_poll *)task)->configs, pending.id))
+        return;
+    (void)task_note(task, &(struct request){.kind = MESSAGE_WRITE_CONFIG,
+                                            .shard = pending.shard,
+                                            .config = pending.parent,
+                                            .descriptor = descriptor});
+}
+
 void config_poll_hear(struct task *other, const struct client_done *done)
 {
     if (done->error == AREG_ESTALE && done->current.bytes > 0)
@@ -213,8 +236,10 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         entry++;
     ((struct shard_poll *)entry->slot)->id = 0;
     place_list_give(&((struct config_poll *)task)->running, entry->shard);
-    if (done->error == AREG_OK)
-        hear(task, done->current);
+    if (done->error != AREG_OK)
+        return;
+    hear(task, done->current);
+    hear_pending(task, done->pending);
 }
 
 static void check(const struct task *task)

@@ -8,6 +8,7 @@
 #include "core/cluster/map_pools.h"
 #include "core/level.h"
 #include "core/plant.h"
+#include "reconfig/health/rebuild.h"
 #include "reconfig/placement/map_edit.h"
 
 #include <inttypes.h>
@@ -59,6 +60,9 @@ struct shard_work {
     uint8_t positions[MEMBER_COUNT_MAX]; /* of both, in the map */
     struct voters receivers;             /* the wanted members that need new fragments */
     struct voters keepers;               /* the other wanted members */
+    struct voters optional;              /* the wanted members that its next change does not wait for */
+    struct voters leavers;               /* its members that the map has, but no longer wants in this shard */
+    bool may_renew_unnamed;              /* it names no incarnations, and the map wants the same members anew */
 };
 
 static bool is_moving(const struct shard_work *work)
@@ -106,7 +110,7 @@ static enum shard_state take_config(const struct map *map, struct shard_work *wo
     work->current = slice_ref(descriptor);
     work->id = current.id;
     work->code = current.code;
-    work->in_map = work->renewed = (struct voters){0};
+    work->in_map = work->renewed = work->leavers = (struct voters){0};
     work->receivers = code_holders(code);
     for (unsigned i = 0; i < current.member_count; i++) {
         const int position = map_host_index(map, &current.members[i].id);
@@ -117,10 +121,14 @@ static enum shard_state take_config(const struct map *map, struct shard_work *wo
         const uint8_t *place = memchr(work->wanted, position, code.n);
         work->positions[i] = (uint8_t)position;
         voters_add(is_renewed ? &work->renewed : &work->in_map, i);
+        if (!place)
+            voters_add(&work->leavers, i);
         if (!is_renewed && place && code_same_fragment(current.code, i, code, (unsigned)(place - work->wanted)))
             voters_remove(&work->receivers, (unsigned)(place - work->wanted));
     }
     work->keepers = voters_minus(voters_all(code.n), work->receivers);
+    work->may_renew_unnamed =
+        current.members[0].incarnation == 0 && work->receivers.bits == 0 && current.kind == work->pool->kind;
     /* Without new fragments, all members have the same work. */
     if (work->receivers.bits == 0)
         work->receivers = voters_all(code.n);
@@ -236,6 +244,7 @@ static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t
     const struct map_host *listed = &moves->map->hosts[position];
     host->id = 0;
     host->state = shard_moves_state(&listed->id, listed->incarnation, done);
+    host->joins_late = level_has(done->hello.level, FEATURE_JOINS_LATE);
     host->moving_percent = done->hello.moving_percent;
     host->has_map |= done->fence <= FENCE_WAITING && done->hello.copy_serial >= moves->map->serial;
     host->due_ns = now_ns + (host->state == MEMBER_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
@@ -347,6 +356,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
                                  .change = {.goal = goal,
                                             .wanted = &wanted,
                                             .expected = work->id,
+                                            .optional = work->optional,
                                             .map_serial = map->serial,
                                             .sets_pace = true,
                                             .is_paused = map->is_paused,
@@ -400,6 +410,34 @@ static bool has_sources(const struct shard_moves *moves, const struct shard_work
     return code_is_quorum(work->code, QUORUM_WRITE, sources);
 }
 
+/* Whether the change replaces a member that is lost. A host that the automatic rebuild removes may still answer. */
+static bool is_rebuild(const struct shard_moves *moves, const struct shard_work *work)
+{
+    const struct voters gone = voters_minus(voters_all(work->code.n), work->in_map);
+    const struct voters answering = members_that_are(moves, work, work->leavers, MEMBER_UP);
+    return gone.bits || work->may_renew_unnamed || answering.bits != work->leavers.bits ||
+           (work->leavers.bits && strcmp(moves->map->author, REBUILD_AUTHOR) == 0);
+}
+
+/*
+ * The wanted members that a change does not wait for. They would have to fetch the whole shard later, so only a rebuild
+ * has any. While hosts are upgraded, one that is down may be unable to join late.
+ */
+static struct voters optional_members(const struct shard_moves *moves, const struct shard_work *work)
+{
+    struct voters up = {0};
+    for (unsigned i = 0; i < work->pool->code.n; i++) {
+        const struct greeted_host *host = &moves->hosts[work->wanted[i]];
+        const bool is_old = host->state == MEMBER_TOO_OLD || (host->state == MEMBER_UP && !host->joins_late);
+        if (is_old || host->state == MEMBER_UNASKED)
+            return (struct voters){0};
+        if (host->state == MEMBER_UP)
+            voters_add(&up, i);
+    }
+    return is_rebuild(moves, work) && code_is_quorum(work->pool->code, QUORUM_WRITE, up) ? work->keepers
+                                                                                         : (struct voters){0};
+}
+
 /* Whether the map would shrink before a shard that is recoded. With members down, the smaller map may be the safer. */
 static bool is_early_to_shrink(const struct shard_moves *moves, const struct shard_work *own)
 {
@@ -431,9 +469,10 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
     work->failure[0] = 0;
     if (work->shard == MAP_SHARD && is_early_to_shrink(moves, work))
         return false;
+    work->optional = optional_members(moves, work);
     for (unsigned i = 0; i < work->pool->code.n; i++) {
         const struct greeted_host *host = &moves->hosts[work->wanted[i]];
-        if (host->state != MEMBER_UP) {
+        if (host->state != MEMBER_UP && !voters_has(work->optional, i)) {
             wait_for_host(moves, work->wanted[i]);
             return host->state != MEMBER_UNASKED;
         }

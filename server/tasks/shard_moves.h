@@ -40,7 +40,8 @@ struct shard_moves {
     struct greeted_host {
         enum member_state state;
         bool has_map;
-        uint64_t id; /* of the running greeting; 0: none */
+        bool joins_late; /* by its release */
+        uint64_t id;     /* of the running greeting; 0: none */
         uint64_t due_ns;
         unsigned received_count; /* shards that it receives at present */
         uint8_t moving_percent;  /* as in its HELLO */

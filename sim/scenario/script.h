@@ -158,7 +158,8 @@ struct script_op {
     /* RECONFIGURE */
     enum reconfigure_goal goal;
     bool is_rescue;
-    struct host_list named; /* of a rescue, like the next two fields */
+    struct host_list optional; /* members that may join late */
+    struct host_list named;    /* of a rescue, like the next two fields */
     bool has_force;
     enum on_lost on_lost;
     struct code code; /* CHANGE only, like the following fields */

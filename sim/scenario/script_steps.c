@@ -111,6 +111,8 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
         return script_complain(reader, "%s needs %u hosts, but the line lists %u", word, op->code.n, op->hosts.count);
     if (words_accept(reader, "delta") && !words_count(reader, DELTA_MAX, &op->delta))
         return false;
+    if (words_accept(reader, "optional") && !words_hosts(reader, false, &op->optional))
+        return false;
     return !words_accept(reader, "after") || words_config(reader, &op->after);
 }
 

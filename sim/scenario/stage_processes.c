@@ -29,6 +29,10 @@ static uint32_t submit_change(struct stage *stage, const struct script_op *op)
     struct wish wish = {.kind = op->pool_kind, .code = op->code, .delta = op->delta, .count = op->hosts.count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = op->hosts.hosts[i];
+    for (unsigned i = 0; i < wish.count; i++)
+        for (unsigned j = 0; j < op->optional.count; j++)
+            if (op->optional.hosts[j] == wish.hosts[i])
+                voters_add(&wish.optional, i);
     const bool is_change = op->goal == RECONFIGURE_CHANGE;
     struct rescue rescue = {.host_count = op->named.count,
                             .may_force = op->has_force,

@@ -143,6 +143,16 @@ static struct wish draw_wish(struct sim *sim, uint32_t number)
     return wish;
 }
 
+/* A member that has lost its disk must be greeted, or the change would not rebuild it. */
+static struct voters members_that_may_return(const struct sim *sim, const struct wish *wish)
+{
+    struct voters members = {0};
+    for (unsigned i = 0; i < wish->count; i++)
+        if (sim->hosts[wish->hosts[i]].incarnation == host_first_incarnation(wish->hosts[i]))
+            voters_add(&members, i);
+    return members;
+}
+
 const char *reconfigurer_author(const struct sim *sim, uint32_t client_index, uint32_t life,
                                 char author[HOST_ID_BYTES_MAX + 1])
 {
@@ -155,6 +165,7 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
 {
     struct config *wanted = &change->wanted;
     char code[CODE_TEXT_BYTES];
+    change->optional = wish->optional;
     wanted->code = wish->code;
     wanted->kind = wish->kind;
     wanted->delta = (uint16_t)wish->delta;
@@ -226,6 +237,7 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
         .change = {.goal = change->goal,
                    .wanted = change->goal == RECONFIGURE_CHANGE ? &change->wanted : NULL,
                    .expected = sim->configs[expected]->config.id,
+                   .optional = change->optional,
                    .bytes_per_s = bytes_per_s,
                    .rescue = rescue,
                    .map_serial = change->map_serial},
@@ -315,7 +327,8 @@ void reconfigurer_strike(struct sim *sim)
     if (random_below(&sim->random, 8) == 0)
         expected = sequence->numbers[random_below(&sim->random, sequence->count)];
     if (change->goal == RECONFIGURE_CHANGE) {
-        const struct wish wish = draw_wish(sim, expected);
+        struct wish wish = draw_wish(sim, expected);
+        wish.optional = dice % 2 ? members_that_may_return(sim, &wish) : (struct voters){0};
         spell_out(sim, &wish, client_index, change);
     }
     const uint64_t timeout_ns = draw_timeout(sim);

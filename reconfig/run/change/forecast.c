@@ -50,8 +50,9 @@ static bool reach_each_other(const struct proposal *proposal, const struct host_
 {
     for (unsigned i = 0, checked_count = 0; i < proposal->plan_count && checked_count < CHECKED_PLAN_COUNT_MAX; i++) {
         const struct plan *plan = &proposal->plans[i];
-        if (has_newcomer(plan) || (i > 0 && configs_are_alike(&plan->base, &plan[-1].base) &&
-                                   configs_are_alike(&plan->wanted, &plan[-1].wanted)))
+        if (has_newcomer(plan) || plan->absent.bits ||
+            (i > 0 && configs_are_alike(&plan->base, &plan[-1].base) &&
+             configs_are_alike(&plan->wanted, &plan[-1].wanted)))
             continue;
         const struct shard shard = {.current = plan->base, .pending = plan->wanted};
         checked_count++;

@@ -6,6 +6,7 @@
 #include "core/text/units.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/findings.h"
+#include "reconfig/run/change/absent_members.h"
 #include "reconfig/run/change/copy_room.h"
 #include "reconfig/run/map/moves.h"
 #include "reconfig/run/recovery/rescue_advice.h"
@@ -400,7 +401,7 @@ static bool tombstones_can_drop(const struct proposal *proposal, const struct ho
  * Until the last step, every member holds its registers of both configurations. A member that keeps its fragments
  * shares the large ones, and so needs only a second copy of its index.
  */
-static void check_room(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
+static bool check_room(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
     const bool can_share = host->membership_count > 0;
     double needed_bytes = 0;
@@ -417,11 +418,33 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
     char room[UNITS_TEXT_BYTES];
     if (proposal->is_forced || !host->status.free_bytes.is_known || needed_bytes <= (double)room_bytes ||
         tombstones_can_drop(proposal, host, &needed_bytes, &room_bytes))
-        return;
+        return true;
     problems_add(problems, EXIT_CODE_REFUSED,
                  "%s has %s of free space, but needs about %s; delete values, or raise its quota "
                  "(with --force, the change waits for that space)",
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
+    return false;
+}
+
+/* A rebuild needs only a quorum with room. A full member that stays catches up when it has dropped the old records. */
+static void check_rooms(const struct proposal *proposal, const struct host_asked *hosts, unsigned host_count,
+                        struct problems *problems)
+{
+    struct problems found = *problems;
+    struct host_set full = {0};
+    for (unsigned i = 0; i < host_count && i < HOST_COUNT_MAX; i++)
+        if (!check_room(proposal, &hosts[i], &found))
+            host_set_add(&full, i);
+    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
+        struct voters missing = plan->absent;
+        for (unsigned i = 0; i < host_count && i < HOST_COUNT_MAX; i++) {
+            const int position = host_set_has(&full, i) ? config_member_index(&plan->wanted, &hosts[i].id) : -1;
+            if (position >= 0)
+                voters_add(&missing, (unsigned)position);
+        }
+        if (missing.bits && (proposal->is_rescue || !absent_members_may_be(plan, missing, hosts, host_count)))
+            *problems = found;
+    }
 }
 
 /* Members without their data answer greetings, so the change would be decided, and then never finish. Those that are
@@ -497,6 +520,8 @@ static void check_host(const struct proposal *proposal, const struct host_asked 
 {
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const int position = config_member_index(&proposal->plans[i].wanted, &host->id);
+        if (position >= 0 && voters_has(proposal->plans[i].absent, (unsigned)position))
+            continue;
         if (position >= 0 && !check_access(host, list, problems))
             return;
         if (position >= 0 && !check_member(&proposal->plans[i], (unsigned)position, host, problems))
@@ -576,18 +601,22 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
         moves_check(admin, shards, proposal, list, problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             problems->needs_rescue |= !has_serving_quorum(&proposal->plans[i].base, hosts, host_count);
+        for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue && !problems->needs_rescue; i++)
+            proposal->plans[i].absent = absent_members(&proposal->plans[i], hosts, host_count);
         for (unsigned i = 0; i < host_count; i++)
             check_host(proposal, &hosts[i], list, problems);
         for (unsigned i = 0; i < proposal->plan_count; i++)
             note_moves(&proposal->plans[i], hosts, host_count);
-        for (unsigned i = 0; i < host_count && !proposal->is_of_map; i++)
-            check_room(proposal, &hosts[i], problems);
+        if (!proposal->is_of_map)
+            check_rooms(proposal, hosts, host_count, problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))
                 break;
     }
     proposal->hosts = hosts;
     proposal->host_count = host_count;
+    if (!error && problems->count == 0 && !proposal->is_of_map)
+        absent_members_tell(admin, proposal);
     if (!error && !proposal->is_rescue)
         warn_of_restore(admin, proposal);
     const bool checks_copies = !error && !proposal->is_of_map && problems->count == 0;

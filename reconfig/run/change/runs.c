@@ -115,6 +115,7 @@ static void begin_run(struct runs *runs, struct run *run)
     if (run->plan) {
         op.change.wanted = &run->plan->wanted;
         op.change.expected = run->plan->base.id;
+        op.change.optional = run->plan->absent;
     }
     run->op = (struct port_op){.outcome = end_run, .arg = run};
     run->changed_ns = port_now_ns(port_of(runs));
@@ -214,8 +215,8 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         /* A query that hit the deadline is incomplete: keep the previous explanation. */
         if (now_ns >= until_ns && run->detail[0])
             continue;
-        if (!reach_is_proven(&shards.at[i], voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms, run->detail,
-                             sizeof run->detail) ||
+        const struct voters present = voters_minus(voters_all(MEMBER_COUNT_MAX), run->plan->absent);
+        if (!reach_is_proven(&shards.at[i], present, hosts, host_count, age_ms, run->detail, sizeof run->detail) ||
             run->state != RUN_UNDER_WAY)
             continue;
         if (runs->is_trial)

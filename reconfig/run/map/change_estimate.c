@@ -7,6 +7,7 @@
 #include "reconfig/health/balance.h"
 #include "reconfig/health/health.h"
 #include "reconfig/plan/advise.h"
+#include "reconfig/run/change/absent_members.h"
 #include "reconfig/run/change/copy_room.h"
 #include "reconfig/run/map/sizes.h"
 
@@ -165,6 +166,8 @@ static void check_obstacle(struct change_estimate *estimate, unsigned position, 
             continue;
         if (pool->state == POOL_CREATING)
             problems_add(problems, EXIT_CODE_UNAVAILABLE, "a new pool needs all its members, but %s", why);
+        else if (estimate->replaces_lost && estimate->hosts[position].received_bytes == 0)
+            note(estimate, "%s " ABSENT_MEMBER_TEXT, after->hosts[position].id.text);
         else
             note(estimate, "some shards will wait, because %s", why);
         return;

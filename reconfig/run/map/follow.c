@@ -14,8 +14,8 @@
 /* Ctrl-C waits for the end of a poll. */
 #define POLL_PATIENCE_NS UINT64_C(2000000000)
 #define POLL_PAUSE_NS_MAX UINT64_C(1000000000)
-/* Time enough for another host to take the place of a silent rebalancer. */
-#define STILL_NS_MIN UINT64_C(20000000000)
+/* Time enough for another host to take the place of a silent rebalancer, and for workers to wait for a member. */
+#define STILL_NS_MIN UINT64_C(30000000000)
 
 /* ---------------------------------------------------------------- what is left */
 

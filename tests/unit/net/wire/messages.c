@@ -417,7 +417,10 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->run = random_bool(source) ? random_number(source, UINT64_MAX) : 0;
         break;
     case MESSAGE_READ_CONFIG:
-        reply->is_restored = random_bool(source);
+        reply->config = (struct config_reply){.is_restored = random_bool(source)};
+        reply->config.incarnation_count = random_bool(source) ? (uint8_t)random_below(source, MEMBER_COUNT_MAX + 1) : 0;
+        for (unsigned i = 0; i < reply->config.incarnation_count; i++)
+            reply->config.incarnations[i] = random_next(source);
         break;
     case MESSAGE_STATUS:
         reply->payload = random_payload(source, STATUS_BYTES_MAX, payload_bytes_max);
