@@ -338,6 +338,12 @@ static void add_copies(struct shard_moves *moves, const struct shard_work *work)
     }
 }
 
+/* A vote takes several commits in a row. On a slow disk that the quorum needs, each new try would time out again. */
+static uint64_t patience_ns(const struct shard_work *work, enum reconfigure_goal goal)
+{
+    return goal == RECONFIGURE_LOOK ? PATIENCE_NS : PATIENCE_NS << u64_min(work->failure_count, 2);
+}
+
 static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                   enum reconfigure_goal goal)
 {
@@ -351,7 +357,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
         snprintf(wanted.reason, sizeof wanted.reason, "after a rescue");
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
                                  .shard = work->shard,
-                                 .deadline_ns = now_ns + PATIENCE_NS,
+                                 .deadline_ns = now_ns + patience_ns(work, goal),
                                  .context = moves->context,
                                  .change = {.goal = goal,
                                             .wanted = &wanted,
