@@ -346,7 +346,7 @@ bool host_keeps_data(const struct host_asked *host, const struct config *current
 
 bool host_has_lost_files(const struct host_asked *host)
 {
-    return host_is_there(host) && host->status.has_lost_files && !host->status.has_lost_data;
+    return host_is_there(host) && host->status.has_lost_files && !host->status.is_fenced;
 }
 
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster)

@@ -222,6 +222,10 @@ static void a_host_without_its_files_counts_as_lost_and_may_never_stop(void **st
     cluster.hosts[0].facts.is_stalled = true;
     assert_int_equal(stop(1 << 0), SHORTAGE_FILES);
 
+    set_each(1 << 0, "", "\"has_lost_files\":true,\"has_lost_data\":true"); /* it still lacks another shard */
+    assert_int_equal(judge(0).read_spare_count, 1);
+    assert_int_equal(stop(1 << 0), SHORTAGE_FILES);
+
     set_each(0x1F, "", FILELESS);
     assert_int_equal(judge(0).health, HEALTH_AT_RISK);
     set_each(1 << 0, "", "\"has_lost_files\":true,\"has_lost_data\":true,\"fence\":{\"state\":\"went_back\"}");
