@@ -158,6 +158,8 @@ static enum areg_error run_map_job(struct port *base, const struct map_job_optio
     struct sim_port *port = port_of(base);
     struct map_job_options own = *options;
     own.patience_ns = own.patience_ns ? own.patience_ns : PATIENCE_NS;
+    if (monitor_is(port->sim, port->client_index) && own.goal == MAP_WRITE && !port->is_dead)
+        rebuilds_watch_edit(port->sim, own.base, own.edited);
     port->job = map_job_create(&own);
     CHECK(port->job != NULL);
     while (!port->is_dead) {

@@ -156,6 +156,7 @@ struct sim_options {
     bool has_backups;      /* exports and imports in place of all other operations (sim/subjects/backups.h) */
     bool has_tolerance;    /* the tolerance that `status` reports is checked (sim/disaster/tolerance.h) */
     bool has_machines;     /* hosts share machines, whose hardware fails, and rebuild (sim/machines/machines.h) */
+    uint32_t hardware_faults; /* with `has_machines`: bits of enum hardware_fault */
     enum sim_map_use map;
     enum sim_objects objects;
     enum sim_shards shards;

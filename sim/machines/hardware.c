@@ -243,6 +243,7 @@ void hardware_begin(struct sim *sim)
     uint32_t possible = (UINT32_C(1) << HARDWARE_FAULT_COUNT) - 1;
     possible &= ~((uint32_t)(machines->rack_count == 0) << HARDWARE_RACK);
     possible &= ~((uint32_t)!fault_is_on(sim, FAULT_FULL) << HARDWARE_FULL);
+    machines->faults = sim->options.hardware_faults;
     while (!machines->faults)
         machines->faults = (uint32_t)random_next(&sim->random) & possible;
     machines->pace_ns = draw_scale(sim, 2 * SECOND, 16 * SECOND);

@@ -50,7 +50,8 @@ struct sim_machines {
     uint32_t count;
     uint32_t rack_count;
     bool has_monitors;
-    uint32_t faults; /* bits of enum hardware_fault; 0: no more strike */
+    uint64_t no_outage_ns; /* the last time at which monitors could have taken the missing hosts for no outage */
+    uint32_t faults;       /* bits of enum hardware_fault; 0: no more strike */
     uint64_t pace_ns;
     unsigned breakdown_count; /* at most so many at once */
     struct breakdown breakdowns[BREAKDOWN_COUNT_MAX];
@@ -90,6 +91,8 @@ void hardware_start(struct sim *sim, uint32_t host_index);
 
 /** Note which hosts do not serve. Call it each second, and after each fault. */
 void rebuilds_watch_hosts(struct sim *sim);
+/** A monitor begins to write this edit. */
+void rebuilds_watch_edit(struct sim *sim, const struct map *base, const struct map *edited);
 /** A map has taken effect. */
 void rebuilds_watch_map(struct sim *sim, const struct map *before, const struct map *map);
 /** Check that each acknowledged value is on the hosts that have not left the map. */

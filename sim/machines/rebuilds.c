@@ -39,10 +39,78 @@ static bool is_troubled(const struct sim *sim, const struct map *map, unsigned p
     return is_missing(sim, map, position) || sim->hosts[host_at(sim, map, position)].hardware.has_lost_files;
 }
 
+/** The hosts of the map that need a rebuild. */
+struct damage {
+    struct host_set hosts;
+    unsigned count;
+    unsigned empty_count;
+    unsigned hung_count;
+    uint32_t example;
+    struct host_set missing; /* those that do not serve, and such hosts that are leaving */
+    unsigned missing_count;
+    struct host_set used; /* all hosts that have a weight */
+    unsigned used_count;
+};
+
+static struct damage find_damage(const struct sim *sim)
+{
+    const struct map *map = sim->maps.latest;
+    struct damage damage = {0};
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const uint32_t host_index = host_at(sim, map, i);
+        if (is_missing(sim, map, i)) {
+            host_set_add(&damage.missing, host_index);
+            damage.missing_count++;
+        }
+        if (map->hosts[i].weight == 0)
+            continue;
+        host_set_add(&damage.used, host_index);
+        damage.used_count++;
+        if (!is_troubled(sim, map, i))
+            continue;
+        host_set_add(&damage.hosts, damage.example = host_index);
+        damage.count++;
+        damage.empty_count += is_empty(sim, map, i);
+        damage.hung_count += sim->hosts[host_index].hardware.holds_commit;
+    }
+    return damage;
+}
+
+/* The number of the domain's hosts, if all are missing; otherwise 0. */
+static unsigned count_dark(const struct sim *sim, const struct damage *damage, enum domain_kind kind,
+                           uint32_t host_index)
+{
+    const struct host_set domain = machines_domain(sim, kind, host_index);
+    unsigned count = 0;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (!host_set_has(&domain, i) || !host_set_has(&damage->used, i))
+            continue;
+        if (!host_set_has(&damage->missing, i))
+            return 0;
+        count++;
+    }
+    return count;
+}
+
+static bool looks_like_outage(const struct sim *sim, const struct damage *damage)
+{
+    unsigned machine_size = 1;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (sim->machines.rack_count > 0 && count_dark(sim, damage, DOMAIN_RACK, i) > 1)
+            return true;
+        machine_size = (unsigned)u64_max(machine_size, count_dark(sim, damage, DOMAIN_MACHINE, i));
+    }
+    const unsigned failure_count = damage->missing_count + 1 - machine_size;
+    return failure_count > 1 && 4 * failure_count > damage->used_count;
+}
+
 /* Monitors need not notice a short time of service between two faults. */
 void rebuilds_watch_hosts(struct sim *sim)
 {
     const struct map *map = sim->maps.latest;
+    const struct damage damage = find_damage(sim);
+    if (damage.hung_count > 0 || damage.used_count < map->host_count || !looks_like_outage(sim, &damage))
+        sim->machines.no_outage_ns = sim->now_ns;
     for (uint32_t i = 0; i < sim->host_count; i++) {
         struct sim_hardware *hardware = &sim->hosts[i].hardware;
         const int position = map_host_index(map, &sim->hosts[i].id);
@@ -80,61 +148,86 @@ static bool stops_a_pool(const struct sim *sim, const struct map *map, const str
     return false;
 }
 
-/* The map's own shard must tolerate the losses that all pools do. */
-static void check_domain(struct sim *sim, const struct map *before, const struct map *map, enum domain_kind kind,
-                         uint32_t host_index)
+/* The number of machines or racks whose loss stops the pool; without a pool, any pool or the map. */
+static unsigned count_fatal(const struct sim *sim, const struct map *map, const struct map_pool *pool,
+                            enum domain_kind kind)
 {
-    const struct host_set hosts = machines_domain(sim, kind, host_index);
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
-        const struct map_pool *former = map_pool_of_shard(before, pool->pool.shard_first);
-        if (pool->state != POOL_READY || code_tolerance(pool->pool.code) == 0 || !is_fatal(sim, map, pool, &hosts))
-            continue;
-        if (pool->pool.shard_first == MAP_SHARD ? !stops_a_pool(sim, before, &hosts)
-                                                : !is_fatal(sim, before, former, &hosts))
-            broken(sim, "fatal", "after map %llu (%.200s), pool %s no longer tolerates the loss of the %s of %s",
-                   (unsigned long long)map->serial, map->reason, pool->pool.name,
-                   kind == DOMAIN_RACK ? "rack" : "machine", host_name(sim, host_index));
+    uint32_t domains = 0;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const struct sim_hardware *hardware = &sim->hosts[i].hardware;
+        const struct host_set hosts = machines_domain(sim, kind, i);
+        if (pool ? is_fatal(sim, map, pool, &hosts) : stops_a_pool(sim, map, &hosts))
+            domains |= UINT32_C(1) << (kind == DOMAIN_RACK && hardware->rack ? hardware->rack : hardware->machine);
+    }
+    return (unsigned)__builtin_popcount(domains);
+}
+
+/* With two racks, one has too many members of a shard in any case, and an edit may change which. */
+static void check_domains(struct sim *sim, const struct map *base, const struct map *edited, enum domain_kind kind)
+{
+    for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++) {
+        const uint32_t shard = pool->pool.shard_first;
+        if (pool->state == POOL_READY && code_tolerance(pool->pool.code) > 0 &&
+            count_fatal(sim, edited, pool, kind) >
+                count_fatal(sim, base, shard == MAP_SHARD ? NULL : map_pool_of_shard(base, shard), kind))
+            broken(sim, "fatal", "an edit (%.200s) makes the loss of one more %s fatal for pool %s", edited->reason,
+                   kind == DOMAIN_RACK ? "rack" : "machine", pool->pool.name);
     }
 }
 
-static void check_cause(struct sim *sim, const struct map *map, uint32_t host_index, bool is_in_place)
+static bool is_removed(const struct map_host *host, const struct map *edited)
 {
+    const int position = map_host_index(edited, &host->id);
+    return !host->is_leaving && (position < 0 || edited->hosts[position].is_leaving);
+}
+
+static bool is_renewed(const struct map_host *host, const struct map *edited)
+{
+    return !host->is_leaving && !is_removed(host, edited) &&
+           edited->hosts[map_host_index(edited, &host->id)].incarnation != host->incarnation;
+}
+
+static void check_cause(struct sim *sim, const struct map_host *host, const struct map *edited)
+{
+    const uint32_t host_index = host_of_id(sim, &host->id);
     const struct sim_hardware *hardware = &sim->hosts[host_index].hardware;
-    if (sim->nemesis.enabled & FAULTS_DECEPTIVE)
-        return;
-    if (hardware->trouble_end_ns == 0 || sim->now_ns - hardware->trouble_end_ns > 2 * ROUND_NS_MAX)
-        broken(sim, "cause", "map %llu (%.200s) rebuilds %s, which serves", (unsigned long long)map->serial,
-               map->reason, host_name(sim, host_index));
-    else if (sim->now_ns + SECOND - hardware->trouble_begin_ns < map_rebuild_after_s(map) * SECOND)
-        broken(sim, "cause", "map %llu (%.200s) rebuilds %s, which has served until %llu ms ago",
-               (unsigned long long)map->serial, map->reason, host_name(sim, host_index),
-               (unsigned long long)((sim->now_ns - hardware->trouble_begin_ns) / MS));
-    for (uint32_t i = 0; i < sim->host_count && is_in_place; i++)
-        if (i != host_index && sim->now_ns - sim->hosts[i].hardware.filled_ns > map_rebuild_after_s(map) * SECOND)
-            broken(sim, "cause", "map %llu (%.200s) rebuilds %s in place, though %s is empty, too",
-                   (unsigned long long)map->serial, map->reason, host_name(sim, host_index), host_name(sim, i));
+    const uint64_t after_ns = map_rebuild_after_s(edited) * SECOND;
+    const char *cause = NULL;
+    if (hardware->trouble_end_ns == 0 || sim->now_ns - hardware->trouble_end_ns > ROUND_NS_MAX)
+        cause = "it serves";
+    else if (sim->now_ns + SECOND - hardware->trouble_begin_ns < after_ns)
+        cause = "its time is not over";
+    else if (sim->now_ns - sim->machines.no_outage_ns > after_ns)
+        cause = "there is an outage";
+    for (uint32_t i = 0; i < sim->host_count && is_renewed(host, edited); i++)
+        if (i != host_index && sim->now_ns - sim->hosts[i].hardware.filled_ns > after_ns)
+            cause = "another host is empty, too";
+    if (cause)
+        broken(sim, "cause", "an edit (%.200s) rebuilds %s, although %s", edited->reason, host->id.text, cause);
+}
+
+void rebuilds_watch_edit(struct sim *sim, const struct map *base, const struct map *edited)
+{
+    if (base->is_paused)
+        broken(sim, "cause", "an edit (%.200s) is made while changes are paused", edited->reason);
+    for (const struct map_host *host = base->hosts; host < base->hosts + base->host_count; host++)
+        if (!(sim->nemesis.enabled & FAULTS_DECEPTIVE) && (is_removed(host, edited) || is_renewed(host, edited)))
+            check_cause(sim, host, edited);
+    check_domains(sim, base, edited, DOMAIN_MACHINE);
+    check_domains(sim, base, edited, DOMAIN_RACK);
 }
 
 void rebuilds_watch_map(struct sim *sim, const struct map *before, const struct map *map)
 {
-    /* The rebalancer's own edits keep the author and the time of the last one. */
-    if (!sim->machines.has_monitors || strncmp(map->author, REBUILD_AUTHOR, strlen(REBUILD_AUTHOR)) != 0 ||
-        map->time_ns == before->time_ns)
+    if (!sim->machines.has_monitors)
         return;
-    for (unsigned i = 0; i < before->host_count; i++) {
-        const struct map_host *was = &before->hosts[i];
-        const int position = map_host_index(map, &was->id);
-        const bool is_removed = !was->is_leaving && (position < 0 || map->hosts[position].is_leaving);
-        const bool is_in_place =
-            !was->is_leaving && !is_removed && map->hosts[position].incarnation != was->incarnation;
-        sim->report->machines.removed += is_removed;
-        sim->report->machines.in_place += is_in_place;
-        if (is_removed || is_in_place)
-            check_cause(sim, map, host_at(sim, before, i), is_in_place);
-    }
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        check_domain(sim, before, map, DOMAIN_MACHINE, i);
-        check_domain(sim, before, map, DOMAIN_RACK, i);
+    if (map->host_count < before->host_count)
+        rebuilds_check_copies(sim);
+    if (strncmp(map->author, REBUILD_AUTHOR, strlen(REBUILD_AUTHOR)) != 0)
+        return;
+    for (const struct map_host *host = before->hosts; host < before->hosts + before->host_count; host++) {
+        sim->report->machines.removed += is_removed(host, map);
+        sim->report->machines.in_place += is_renewed(host, map);
     }
     hardware_aim(sim);
 }
@@ -152,69 +245,6 @@ void rebuilds_check_copies(struct sim *sim)
 }
 
 /* ---------------------------------------------------------------- healing */
-
-/** The hosts of the map that need a rebuild. */
-struct damage {
-    struct host_set hosts;
-    unsigned count;
-    unsigned empty_count;
-    uint32_t example;
-    struct host_set missing; /* those that do not serve, and such hosts that are leaving */
-    unsigned missing_count;
-    struct host_set used; /* all hosts that have a weight */
-    unsigned used_count;
-};
-
-static struct damage find_damage(const struct sim *sim)
-{
-    const struct map *map = sim->maps.latest;
-    struct damage damage = {0};
-    for (unsigned i = 0; i < map->host_count; i++) {
-        const uint32_t host_index = host_at(sim, map, i);
-        if (is_missing(sim, map, i)) {
-            host_set_add(&damage.missing, host_index);
-            damage.missing_count++;
-        }
-        if (map->hosts[i].weight == 0)
-            continue;
-        host_set_add(&damage.used, host_index);
-        damage.used_count++;
-        if (!is_troubled(sim, map, i))
-            continue;
-        host_set_add(&damage.hosts, damage.example = host_index);
-        damage.count++;
-        damage.empty_count += is_empty(sim, map, i);
-    }
-    return damage;
-}
-
-/* The number of the domain's hosts, if all are missing; otherwise 0. */
-static unsigned count_dark(const struct sim *sim, const struct damage *damage, enum domain_kind kind,
-                           uint32_t host_index)
-{
-    const struct host_set domain = machines_domain(sim, kind, host_index);
-    unsigned count = 0;
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        if (!host_set_has(&domain, i) || !host_set_has(&damage->used, i))
-            continue;
-        if (!host_set_has(&damage->missing, i))
-            return 0;
-        count++;
-    }
-    return count;
-}
-
-static bool looks_like_outage(const struct sim *sim, const struct damage *damage)
-{
-    unsigned machine_size = 1;
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        if (sim->machines.rack_count > 0 && count_dark(sim, damage, DOMAIN_RACK, i) > 1)
-            return true;
-        machine_size = (unsigned)u64_max(machine_size, count_dark(sim, damage, DOMAIN_MACHINE, i));
-    }
-    const unsigned failure_count = damage->missing_count + 1 - machine_size;
-    return failure_count > 1 && 4 * failure_count > damage->used_count;
-}
 
 /* Whether the pool's sound hosts allow a shard that tolerates the loss of any machine and rack. */
 static bool has_hosts_left(const struct sim *sim, const struct damage *damage, const struct map_pool *pool)

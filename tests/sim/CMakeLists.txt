@@ -12,6 +12,8 @@ areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AR
           COMMAND ${campaign} ${release_lab} 3600)
 areg_test(sim.tolerance.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_TEST_MODE=--tolerance
           COMMAND ${campaign} ${release_lab} 3600)
+areg_test(sim.machines.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_TEST_MODE=--machines
+          COMMAND ${campaign} ${release_lab} 7200)
 
 # Seeds that have found a bug before.
 areg_test(sim.regress suite BUSY LONG_WITH_SANITIZER
@@ -30,6 +32,7 @@ areg_test(sim.disasters.objects.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --objects --disaster --seeds 100 --ops 20 --clients 2)
 areg_test(sim.disasters.watchers.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --watchers --disaster --map --seeds 100 --ops 20 --clients 2)
+areg_test(sim.machines.long long ALONE NO_SANITIZER BUILD release COMMAND ${release_lab} sim -q --machines --seeds 500)
 areg_test(sim.instants.long long ALONE NO_SANITIZER BUILD release COMMAND ${release_lab} sim -q --instants --seeds 100)
 areg_test(sim.instants.backups.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --instants --backups --seeds 30 --ops 60)
