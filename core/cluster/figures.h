@@ -67,6 +67,7 @@
 #define FIGURE_TRANSFERS "transfers"
 
 /* Since 0.4.0. */
+#define FIGURE_MOUNT "mount"
 #define FIGURE_PENDING "pending"
 #define FIGURE_HAS_LOST_FILES "has_lost_files"
 

@@ -40,6 +40,7 @@ static const struct row ROWS[] = {
     {FIGURE_VERSION, ROW_TEXT, AT(status.version), NULL},
     {FIGURE_GENESIS, ROW_TEXT, AT(genesis), NULL},
     {FIGURE_UPTIME_S, ROW_NUMBER, AT(status.uptime_s), NULL},
+    {FIGURE_MOUNT, ROW_TEXT, AT(status.mount), NULL},
     {FIGURE_METRICS_ADDRESS, ROW_TEXT, AT(status.metrics_address), NULL},
     {FIGURE_SYNC, ROW_EQUALS, AT(status.skips_sync), "none"},
     {FIGURE_IS_READY, ROW_EQUALS, AT(status.is_unready), "false"},

@@ -35,6 +35,7 @@ struct host_status {
     struct config_id genesis; /* the digest of its cluster file */
     struct status_number uptime_s;
     struct json_field metrics_address;
+    struct json_field mount;
     bool skips_sync;
     bool is_unready;
     bool has_lost_data;

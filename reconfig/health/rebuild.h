@@ -14,6 +14,7 @@
 
 enum {
     REBUILD_AFTER_S_MIN = 10, /* two judgements */
+    REBUILD_AFTER_S_MAX = 30 * 24 * 3600,
     REBUILD_WHY_BYTES = 512,
 };
 

@@ -13,10 +13,16 @@ foreach(unit aregd.service areg-s3.service areg-backup.service areg-backup.timer
     file(WRITE ${OUTPUT}/${unit} "${text}")
 endforeach()
 
-# The unit for each of several hosts on a machine differs only in its folders.
+# The unit for each of several hosts on a machine differs in its folders.
 file(READ ${OUTPUT}/aregd.service text)
 string(REPLACE "/etc/areg" "/etc/areg/%i" text "${text}")
 string(REPLACE "Description=areg host" "Description=areg host %i" text "${text}")
 string(REPLACE "RuntimeDirectory=areg" "RuntimeDirectory=areg-%i" text "${text}")
 string(REPLACE "systemctl edit aregd" "systemctl edit aregd@" text "${text}")
+# Only root can write on a new file system. mkdir leaves an existing directory or link as it is.
+string(REPLACE "ExecStart=" [=[
+# A new disk gets its data directory, if it is mounted.
+ExecStartPre=-+/bin/sh -c 'disk=$$(sed -n "s/^storage.*mount = .//; T; s/.;.*//p" /etc/areg/%i/aregd.conf); \
+    ! mountpoint -q "$$disk" || [ -e "$$disk/areg" ] || { mkdir -m 700 "$$disk/areg" && chown -h areg: "$$disk/areg"; }'
+ExecStart=]=] text "${text}")
 file(WRITE ${OUTPUT}/aregd@.service "${text}")

@@ -6,6 +6,7 @@
 #include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "net/daemon/exposition.h"
+#include "reconfig/health/first_map.h"
 #include "reconfig/health/rebuild.h"
 #include "reconfig/health/settle.h"
 #include "reconfig/health/summary.h"
@@ -18,6 +19,8 @@
 
 /* The pause between two judgements. It grows with the number of shards, which bounds the time spent on them. */
 enum { PAUSE_MS = 5000, SHARD_PAUSE_MS = 3 };
+/* The same while the host waits for the others of a new cluster, to found its map. */
+enum { FOUNDING_PAUSE_MS = 500 };
 /* A judgement asks all hosts, so only the first hosts of the map that run and serve metrics make one. */
 enum { JUDGE_COUNT = 5 };
 
@@ -34,6 +37,8 @@ struct health_monitor {
     const char *address;    /* the host's own; borrowed */
     struct inquiry inquiry; /* the thread's; its `cluster` does not change once there is a judgement */
     bool is_exported;       /* the host serves metrics */
+    bool may_found;         /* its settings ask for that, and the cluster may be new */
+    char founding_logged[FIRST_MAP_NEWS_BYTES];
     struct rebuild_watch watch;
     char logged[REBUILD_WHY_BYTES];
     pthread_mutex_t lock;       /* for the rest */
@@ -120,6 +125,27 @@ static void see_to_rebuild(struct health_monitor *monitor, const struct cluster_
     snprintf(monitor->logged, sizeof monitor->logged, "%s", news);
 }
 
+/* Returns whether the first map is still to be made by this host. */
+static bool see_to_first_map(struct health_monitor *monitor)
+{
+    struct host *host = monitor->host;
+    const bool can_serve = monitor->may_found && host->replica && host_fence_state(host) == FENCE_NONE;
+    struct config_snapshot *configs = can_serve ? host_configs(host) : NULL;
+    const bool has_duty = configs && first_map_is_duty_of(configs->map, &host->id);
+    config_snapshot_unref(configs);
+    inquiry_renew(&monitor->inquiry);
+    if (!has_duty || !open_client(monitor) || !inquiry_open(&monitor->inquiry))
+        return has_duty;
+    char news[FIRST_MAP_NEWS_BYTES];
+    inquiry_update_map(&monitor->inquiry);
+    monitor->may_found = first_map_step(&monitor->inquiry, (uint32_t)host_settings(host).rebuild_after_s, news);
+    if (news[0] && strcmp(news, monitor->founding_logged) != 0) {
+        log_write(host->log, LOG_INFO, "%s", news);
+        memcpy(monitor->founding_logged, news, sizeof news);
+    }
+    return monitor->may_found;
+}
+
 static bool judge(struct health_monitor *monitor, struct health_summary *summary)
 {
     struct inquiry *inquiry = &monitor->inquiry;
@@ -162,7 +188,9 @@ static void *run(void *arg)
     struct health_monitor *monitor = arg;
     struct pollfd stop = {.fd = monitor->stop_fd, .events = POLLIN};
     struct health_summary summary;
+    bool is_founding;
     do {
+        is_founding = see_to_first_map(monitor);
         const bool is_judged = judge(monitor, &summary);
         if (!is_judged)
             monitor->watch.count = 0;
@@ -171,7 +199,7 @@ static void *run(void *arg)
         if (is_judged)
             monitor->summary = summary;
         pthread_mutex_unlock(&monitor->lock);
-    } while (poll(&stop, 1, pause_ms(monitor->inquiry.map)) <= 0);
+    } while (poll(&stop, 1, is_founding ? FOUNDING_PAUSE_MS : pause_ms(monitor->inquiry.map)) <= 0);
     return NULL;
 }
 
@@ -362,6 +390,7 @@ enum areg_error health_monitor_start(struct health_monitor **monitor, struct hos
     made->host = host;
     made->address = address;
     made->is_exported = host_settings(host).metrics != NULL;
+    made->may_found = host_settings(host).founder == FOUNDER_HOSTS;
     made->inquiry.timeout_ns = TIMEOUT_NS;
     made->inquiry.pause_ns_min = SETTLE_PAUSE_NS;
     made->stop_fd = eventfd(0, EFD_CLOEXEC);

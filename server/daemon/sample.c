@@ -22,6 +22,7 @@ static const char *print_numbers(struct status_texts *texts, const struct settin
 static void derive_process(struct metrics *sample, struct host *host, struct status_texts *texts)
 {
     sample->metrics_address = host->metrics_address;
+    sample->mount = host_settings(host).mount;
     sample->has_store = host->store != NULL;
     sample->has_lost_files = host->store && store_has_lost_files(host->store);
     sample->has_key = host->keyring != NULL;

@@ -29,6 +29,11 @@ const struct setting SETTINGS[SETTING_COUNT] = {
         .help = "join a running cluster: tcp://HOST:PORT[/KEY] of some of its hosts, separated by commas"},
     [SETTING_MOVED] = {"moved", "moved", "HOSTS", FIELD(MOVED, moved),
         .help = "new addresses of hosts, until areg-reconfig host move has stored them: " MOVED_FORM ",..."},
+    [SETTING_FIRST_MAP_FOUNDER] = {"first_map.founder", NULL, NULL, FIELD(CHOICE, founder), "command",
+        .choices = {"command", "hosts"},
+        .help = "hosts: when all hosts of a new cluster have started, found the map and spread the pools"},
+    [SETTING_FIRST_MAP_AUTO_REBUILD] = {"first_map.auto_rebuild", NULL, NULL, FIELD(INTERVAL_S, rebuild_after_s),
+        "never", "10s", "30d", .help = "the hosts then also set this time, as areg-reconfig auto-rebuild does"},
     [SETTING_STORAGE_MOUNT] = {"storage.mount", "mount", "DIR", FIELD(PATH, mount),
         .help = "start only if the disk with the data is mounted on DIR (default: no check)"},
     [SETTING_STORAGE_SYNC] = {"storage.sync", "sync", "batch|none", FIELD(CHOICE, sync), "batch",
@@ -458,6 +463,8 @@ static enum areg_error validate_required(const struct settings *settings, char w
             return AREG_EINVAL;
         }
     }
+    if (settings->rebuild_after_s > 0 && settings->founder != FOUNDER_HOSTS)
+        return contradict(settings, SETTING_FIRST_MAP_AUTO_REBUILD, why, "needs first_map.founder = \"hosts\"");
     struct host_id host;
     if (!host_id_parse(settings->id, &host))
         return blame(settings, SETTING_ID, why, "must have 1 to 32 letters, digits, '-', '_' or '.'");
@@ -554,7 +561,7 @@ void settings_print(const struct settings *settings, FILE *to)
         if (SETTINGS[i].unit == SETTING_AS_PATH && i != SETTING_DATA)
             text = shown_path(text);
         if (setting->text || (SETTINGS[i].unit != SETTING_AS_REFUSED && i != SETTING_SECURITY_CURVE))
-            fprintf(to, "%-18s %-28s %s\n", SETTINGS[i].name, text, setting->origin ? setting->origin : "default");
+            fprintf(to, "%-22s %-28s %s\n", SETTINGS[i].name, text, setting->origin ? setting->origin : "default");
     }
 }
 

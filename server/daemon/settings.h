@@ -25,6 +25,8 @@ enum setting_id {
     SETTING_GENESIS,
     SETTING_JOIN,
     SETTING_MOVED,
+    SETTING_FIRST_MAP_FOUNDER,
+    SETTING_FIRST_MAP_AUTO_REBUILD,
     SETTING_STORAGE_MOUNT,
     SETTING_STORAGE_SYNC,
     SETTING_STORAGE_QUOTA,
@@ -89,6 +91,7 @@ struct setting_text {
 };
 
 enum storage_sync { STORAGE_SYNC_BATCH = 0, STORAGE_SYNC_NONE };
+enum founder { FOUNDER_COMMAND = 0, FOUNDER_HOSTS };
 
 struct settings {
     struct setting_text texts[SETTING_COUNT];
@@ -104,6 +107,8 @@ struct settings {
     const char *curve;   /* only checked against `secret` */
     const char *metrics; /* settings_http_address(); NULL: none */
     struct moved *moved; /* NULL: not set */
+    enum founder founder;
+    uint64_t rebuild_after_s; /* of the first map; 0: never */
     enum storage_sync sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */

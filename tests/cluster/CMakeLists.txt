@@ -56,6 +56,9 @@ cluster_more(init_host long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(input suite LONG_WITH_SANITIZER)
 cluster_test(machines suite NO_SANITIZER SECURE never)
 cluster_test(plan long NO_SANITIZER)
+cluster_test(replace suite NO_SANITIZER SECURE never)
+cluster_more(replace long ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(servers long ALONE)
 
 # backup/
 cluster_test(backup suite NO_SANITIZER)

@@ -10,13 +10,12 @@
 
 #include <string.h>
 
-enum { AFTER_S_MAX = 30 * 24 * 3600 };
-
 static enum exit_code set_time(struct admin *admin, const char *word, uint32_t *after_s)
 {
     uint64_t after_ns = 0;
-    if (strcmp(word, "off") != 0 && (units_parse_duration(word, &after_ns) != AREG_OK ||
-                                     after_ns < REBUILD_AFTER_S_MIN * SECOND || after_ns > AFTER_S_MAX * SECOND))
+    if (strcmp(word, "off") != 0 &&
+        (units_parse_duration(word, &after_ns) != AREG_OK || after_ns < REBUILD_AFTER_S_MIN * SECOND ||
+         after_ns > REBUILD_AFTER_S_MAX * SECOND))
         return call_fail_usage(admin->call, "give \"off\", or a time from 10s to 720h, like 30m; not \"%s\"", word);
     *after_s = (uint32_t)(after_ns / SECOND);
     return auto_rebuild_set(admin, *after_s);

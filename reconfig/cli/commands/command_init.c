@@ -1,34 +1,26 @@
 /* areg-reconfig init: writes the folders of a new, closed cluster, and prints the commands that start it. */
 #include "client/cli/s3_login.h"
 #include "core/cli/cluster_file.h"
-#include "core/cli/environment.h"
-#include "core/cli/file.h"
 #include "core/cluster/address.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/setup_files.h"
-#include "reconfig/cli/print/hinted.h"
-#include "reconfig/cli/print/next_step_text.h"
+#include "reconfig/cli/keys/setup_steps.h"
 #include "reconfig/plan/advise.h"
-#include "reconfig/run/security/allow_place.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define DIR_DEFAULT "areg-setup"
 #define SPREAD_FORMAT "areg-reconfig pool set %s --on all"
 
-enum { WORD_BYTES = PATH_MAX + 2 * ADDRESS_BYTES_MAX };
-
 /* A cluster file puts each pool on exactly as many hosts as its code takes. */
-static bool is_spread(const struct cluster *cluster)
+static bool needs_spreading(const struct setup *setup)
 {
-    return cluster->host_count > cluster->pools[0].code.n;
+    return !setup->founds_map && setup->cluster.host_count > setup->cluster.pools[0].code.n;
 }
 
 /* ---------------------------------------------------------------- text */
@@ -44,93 +36,18 @@ static void print_pool(const struct pool *pool)
     printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
 }
 
-/* Print a path inside the directory, as one word of a command. */
-static void print_path(const char *dir, const char *folder, const char *file)
-{
-    char word[WORD_BYTES];
-    snprintf(word, sizeof word, "%s/%s%s%s", dir, folder, file ? "/" : "", file ? file : "");
-    escape_print_shell_word(stdout, word);
-}
-
-static void print_copy(const struct setup *setup, unsigned index, const char *dir)
-{
-    const struct cluster_host *host = &setup->cluster.hosts[index];
-    const bool is_service = setup->hosts[index].is_service;
-    char machine[ADDRESS_BYTES_MAX + 1];
-    char target[WORD_BYTES];
-    address_split(host->address, machine);
-    const bool is_ipv6 = strchr(machine, ':') != NULL;
-    snprintf(target, sizeof target, "%s%s%s%s:%s", is_service ? "root@" : "", is_ipv6 ? "[" : "", machine,
-             is_ipv6 ? "]" : "", is_service ? "/etc/areg/" : "");
-    const bool keeps_folder = !is_service || setup->hosts[index].disk.bytes > 0;
-    fputs(keeps_folder ? "  scp -r " : "  scp ", stdout);
-    print_path(dir, host->id.text, NULL);
-    fputs(keeps_folder ? " " : "/* ", stdout);
-    escape_print_shell_word(stdout, target);
-    putchar('\n');
-}
-
-/* The service may create directories only in its home. The path passes two shells, so it is quoted twice. */
-static void print_data_preparation(const char *machine, const char *data)
-{
-    static const char home[] = "/var/lib/areg/";
-    char quoted[4 * PATH_MAX] = "";
-    FILE *to = data && strncmp(data, home, strlen(home)) != 0 ? fmemopen(quoted, sizeof quoted, "w") : NULL;
-    if (!to)
-        return;
-    escape_print_shell_word(to, data);
-    fclose(to);
-    printf("  ssh -n root@%s install -d -o areg -g areg -m 700 ", machine);
-    escape_print_shell_word(stdout, quoted);
-    putchar('\n');
-}
-
-/* Begin a command for this shell. Its variables, such as those of the image, would override the folder's settings. */
-static void print_without(const char *const *variables)
-{
-    fputs("  ", stdout);
-    for (const char *before = "env "; *variables; variables++)
-        if (secure_getenv(*variables)) {
-            printf("%s-u %s ", before, *variables);
-            before = "";
-        }
-}
-
-/* Without -n or -f, ssh would swallow the lines that are pasted after it. */
-static void print_start(const struct setup *setup, unsigned index, const char *dir)
-{
-    const struct cluster_host *host = &setup->cluster.hosts[index];
-    char machine[ADDRESS_BYTES_MAX + 1];
-    address_split(host->address, machine);
-    if (setup->hosts[index].is_service && setup->hosts[index].disk.bytes > 0) {
-        char data[PATH_MAX];
-        print_data_preparation(machine, setup_disk_data(&setup->hosts[index], data));
-        printf("  ssh -n root@%s systemctl enable --now aregd@%s\n", machine, host->id.text);
-    } else if (setup->hosts[index].is_service) {
-        print_data_preparation(machine, setup->data);
-        printf("  ssh -n root@%s systemctl enable --now aregd\n", machine);
-    } else if (setup->hosts[index].is_local) {
-        print_without((const char *const[]){ENVIRONMENT_OF_ONE_HOST, NULL});
-        fputs("aregd -c ", stdout);
-        print_path(dir, host->id.text, SETUP_HOST_SETTINGS);
-        puts(" &");
-    } else {
-        printf("  ssh -f %s aregd -c %s/" SETUP_HOST_SETTINGS "\n", machine, host->id.text);
-    }
-}
-
 static void print_gateway_steps(const struct setup_gateway *gateway, const char *dir)
 {
     printf("\nCreate the object pool, start an S3 gateway for this machine, and set the variables of S3 clients:\n"
            "  %s\n",
            gateway->pool_command);
-    print_without((const char *const[]){"AREG_S3_METRICS", "AREG_S3_TLS_CERT", "AREG_S3_TLS_KEY", NULL});
+    setup_print_without((const char *const[]){"AREG_S3_METRICS", "AREG_S3_TLS_CERT", "AREG_S3_TLS_KEY", NULL});
     printf("areg-s3 serve --listen %s --config ", gateway->listen);
-    print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
+    setup_print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
     fputs(" --users ", stdout);
-    print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
+    setup_print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
     fputs(" &\n  . ", stdout);
-    print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_VARIABLES);
+    setup_print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_VARIABLES);
     puts(
         "\n\nFor a service, copy the gateway's files to /etc/areg/ on any machine, and enable the unit areg-s3 there.\n"
         "To serve other machines, it needs a certificate: see areg-s3 serve --help.");
@@ -151,6 +68,10 @@ static void print_steps(const struct setup *setup, const char *dir)
     if (cluster->pools[0].kind == POOL_PLAIN)
         puts("  pool " PLAIN_POOL_NAME " refuses compare-and-set, locks, queues, logs, TTLs, leases and transactions: "
              "see init --transactional");
+    if (setup->founds_map)
+        printf("  when all hosts have started, they spread the pools; automatic rebuild: %s%s\n",
+               setup->auto_rebuild ? "after " : "off, see init --auto-rebuild",
+               setup->auto_rebuild ? setup->auto_rebuild : "");
     if (setup->hosts[0].metrics[0])
         printf("  metrics: on %s%s\n", setup->hosts[0].metrics,
                setup->hosts[0].neighbour_count > 0 ? " and the following ports" : " of each machine");
@@ -159,18 +80,18 @@ static void print_steps(const struct setup *setup, const char *dir)
         if (!setup->hosts[i].is_local) {
             fputs(heading, stdout);
             heading = "";
-            print_copy(setup, i, dir);
+            setup_print_copy(setup, i, dir);
         }
     puts("\nStart the hosts:");
     for (unsigned i = 0; i < cluster->host_count; i++)
-        print_start(setup, i, dir);
+        setup_print_start(setup, i, dir);
     fputs("\nUse the cluster, and keep the admin's folder private:\n  export AREG_SEEDS=", stdout);
-    print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
+    setup_print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
     puts("\n  areg-reconfig status");
-    if (is_spread(cluster))
+    if (needs_spreading(setup))
         puts(cluster->pool_count > 1 ? "\nThe pools begin on some of the hosts. Spread them over all:"
                                      : "\nThe pool begins on some of the hosts. Spread it over all:");
-    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
+    for (unsigned i = 0; i < cluster->pool_count && needs_spreading(setup); i++)
         printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
     if (setup->has_gateway)
         print_gateway_steps(&setup->gateway, dir);
@@ -288,7 +209,7 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         print_pool_json(&json, &cluster->pools[i]);
     json_end_array(&json);
     json_begin_array(&json, "after_start");
-    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++) {
+    for (unsigned i = 0; i < cluster->pool_count && needs_spreading(setup); i++) {
         char command[sizeof SPREAD_FORMAT + POOL_NAME_BYTES_MAX];
         snprintf(command, sizeof command, SPREAD_FORMAT, cluster->pools[i].name);
         json_string(&json, NULL, command);
@@ -312,7 +233,7 @@ static enum exit_code create(const struct call *call, struct setup *setup, const
     enum areg_error error = setup_make(setup, wish, warning);
     if (error)
         return call_fail_error(call, error, "%s", warning);
-    error = setup_write(setup, output, dir, NULL, why);
+    error = setup_write(setup, output, dir, why);
     if (error)
         return call_fail(call, EXIT_CODE_ERROR, "%s; nothing was written", why);
     if (warning[0])
@@ -348,6 +269,8 @@ static enum exit_code run_init(struct call *call)
          "the keys of the pool meta (default: " META_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
         {"disks", 0, FLAG_TEXT, &wish.disks, "LIST", "one host for each of these mount points, on each machine", 0, 0},
+        {"auto-rebuild", 0, FLAG_TEXT, &wish.auto_rebuild, "TIME",
+         "rebuild a host that has failed for so long, like 30m (default: off)", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
         {0}};
@@ -394,271 +317,16 @@ const struct command command_init = {
         "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
         "With --disks, each HOST is a machine, whose hosts take consecutive ports, and the ids ID-1, ID-2, ... if\n"
         "an ID is given. The service aregd@ID runs each, with its data in DISK/areg. DISK must be mounted.\n"
-        "From three machines on, the default code counts machines instead of hosts.\n\n"
+        "From three machines on, the default code counts machines instead of hosts. With --disks or --auto-rebuild,\n"
+        "the hosts found the map and spread the pools by themselves, once all of them have started.\n\n"
         "Other hosts on a shared machine, and those on a loopback address, have no service. They keep their data in\n"
         "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
     .examples = "  areg-reconfig init --transactional --s3 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
                 "  areg-reconfig init r1=10.0.1.{1..7} r2=10.0.2.{1..7} r3=10.0.3.{1..7}\n"
-                "  areg-reconfig init --code ec:4+2 --disks /srv/d1,/srv/d2,/srv/d3,/srv/d4 10.0.0.{1..3}\n"
+                "  areg-reconfig init --code ec:4+2 --auto-rebuild 30m --disks /srv/d1,/srv/d2 10.0.0.{1..3}\n"
                 "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
                 "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",
     .word_count_min = 1,
     .word_count_max = UINT_MAX,
     .run = run_init,
-};
-
-/* ---------------------------------------------------------------- init-host */
-
-/* One run of the command. */
-struct later_host {
-    struct admin *admin;
-    const char *parent;
-    struct cluster_view view;
-    struct setup setup;
-    struct member member;
-    struct prepared_hosts prepared;
-    struct newcomer_advice advice;
-    struct allow_record record;
-    char path[PATH_MAX]; /* of its folder */
-};
-
-static enum exit_code list_key(struct later_host *later)
-{
-    struct allow_place place = {.admin = later->admin};
-    inquiry_renew(later->admin->inquiry);
-    const enum exit_code code =
-        allow_place_edit(&place, &(struct allow_edit){.kind = EDIT_ADD, .record = later->record}, false);
-    allow_place_fini(&place);
-    return code;
-}
-
-static void print_later_document(const struct later_host *later)
-{
-    struct json_writer json = json_begin_document(stdout);
-    json_string(&json, "id", later->member.id.text);
-    json_string(&json, "address", later->member.address);
-    json_text(&json, "directory", later->path);
-    json_end_document(&json);
-}
-
-static void print_allow_command(const struct later_host *later, const char *file)
-{
-    char key[PUBLIC_KEY_TEXT_BYTES];
-    printf("  areg-reconfig allow add %s %s --role host --file ", later->member.id.text,
-           public_key_print(&later->record.key, key));
-    escape_print_shell_word(stdout, file);
-    putchar('\n');
-}
-
-/* A host that has taken the id of a first host has the second key with that name. */
-static bool may_have_joined(const struct later_host *later, const struct host_id *id)
-{
-    const struct allow_list *list = later->view.list;
-    unsigned key_count = 0;
-    for (unsigned i = 0; list && i < list->record_count; i++)
-        key_count += strcmp(list->records[i].name, id->text) == 0;
-    return key_count > 1 || cluster_host_index(later->admin->inquiry->cluster, id) < 0;
-}
-
-/* The settings that init-host writes name no allow file. */
-static void print_allow_setting(const struct later_host *later)
-{
-    const struct cluster_view *view = &later->view;
-    unsigned count = 0;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_is_there(host) && may_have_joined(later, &host->id))
-            printf("%s %s", count++ == 0 ? "If the " SETUP_HOST_SETTINGS " of" : " or", host->id.text);
-    if (count > 0)
-        puts(" names no allow file, add this line, and restart that host:\n  security.allow = \"allow.conf\";");
-}
-
-/* Hosts on this machine run in their folders, beside that of the new host. */
-static void print_listing_steps(const struct later_host *later)
-{
-    const struct cluster_view *view = &later->view;
-    bool has_others = false;
-    puts(", but its key is not listed. Add it to the allow file of each host that runs, and send these SIGHUP:");
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!host_is_there(host))
-            continue;
-        char file[WORD_BYTES];
-        snprintf(file, sizeof file, "%s/%s/" SETUP_HOST_SETTINGS, later->path, host->id.text);
-        const bool is_here = address_scope(host->address) == ADDRESS_LOOPBACK && access(file, F_OK) == 0;
-        snprintf(file, sizeof file, "%s/%s/allow.conf", later->path, host->id.text);
-        if (is_here)
-            print_allow_command(later, file);
-        else
-            has_others = true;
-    }
-    if (has_others)
-        print_allow_command(later, "/etc/areg/allow.conf");
-    print_allow_setting(later);
-    puts("Next:");
-}
-
-/* The view has the list from before the new key. */
-static void print_old_keys(FILE *to, const struct later_host *later)
-{
-    const struct allow_list *list = later->view.list;
-    char key[PUBLIC_KEY_TEXT_BYTES];
-    for (unsigned i = 0; list && i < list->record_count; i++) {
-        const struct allow_record *old = &list->records[i];
-        if (!old->is_removed && old->grant.role == ROLE_HOST && strcmp(old->name, later->member.id.text) == 0)
-            fprintf(to,
-                    "The old key of %s keeps full access. When the new host is a member, run: "
-                    "areg-reconfig allow del %s\n",
-                    old->name, public_key_print(&old->key, key));
-    }
-}
-
-/* `listing` is the outcome of list_key(). */
-static void print_later_steps(struct later_host *later, enum exit_code listing)
-{
-    const struct setup *setup = &later->setup;
-    const unsigned index = setup->cluster.host_count - 1;
-    fputs("created ", stdout);
-    escape_print_message(stdout, later->path);
-    *strrchr(later->path, '/') = 0;
-    if (listing)
-        print_listing_steps(later);
-    else
-        printf("%s. Next:\n", setup->is_open ? "" : ", and listed its key");
-    if (!setup->hosts[index].is_local)
-        print_copy(setup, index, later->path);
-    print_start(setup, index, later->path);
-    struct hinted hinted;
-    FILE *to = hinted_open(&hinted, later->admin->call, stdout);
-    newcomer_advice_print(to, &later->view, &later->advice);
-    print_old_keys(to, later);
-    hinted_close(&hinted);
-}
-
-static enum exit_code write_later_host(struct later_host *later)
-{
-    const struct call *call = later->admin->call;
-    char dir[PATH_MAX];
-    char why[WHY_TEXT_BYTES];
-    snprintf(dir, sizeof dir, "%s/%s", later->parent, later->member.id.text);
-    (void)mkdir(later->parent, S_IRWXU); /* If that fails, the next step says why. */
-    const enum areg_error error = setup_write(&later->setup, dir, later->path, &later->record, why);
-    if (error)
-        return call_fail_error(call, error, "%s", why);
-    const enum exit_code code = later->setup.is_open ? EXIT_CODE_OK : list_key(later);
-    /* A folder whose key may not be listed would only mislead. But a rescue needs it before there is a majority. */
-    if (code && !(code == EXIT_CODE_UNAVAILABLE && later->advice.needs_rescue && !call->flags.json)) {
-        file_remove_tree(later->path);
-        call_warn(call, "the host's folder was not kept; repeat the command");
-        return code;
-    }
-    if (call->flags.json)
-        print_later_document(later);
-    else
-        print_later_steps(later, code);
-    return code;
-}
-
-/* A folder from before this time may be that of a host which has since been removed, or lost. */
-static uint64_t last_change_ns(const struct shards *shards)
-{
-    uint64_t last_ns = 0;
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (shard->current.time_ns > last_ns)
-            last_ns = shard->current.time_ns;
-    return last_ns;
-}
-
-/* Hosts on one machine need different ports for their metrics. */
-static void list_other_hosts(struct later_host *later)
-{
-    struct cluster *cluster = &later->setup.cluster;
-    for (unsigned i = 0; i < later->view.host_count && i < HOST_COUNT_MAX; i++) {
-        const struct host_asked *host = &later->view.hosts[i];
-        cluster->hosts[cluster->host_count++].id = host->id;
-        memcpy(cluster->hosts[i].address, host->address, sizeof host->address);
-        status_copy_text(&host->status.metrics_address, later->setup.hosts[i].metrics,
-                         sizeof later->setup.hosts[i].metrics);
-    }
-    setup_add_prepared(&later->setup, later->parent, last_change_ns(&later->view.shards), &later->prepared);
-}
-
-static enum exit_code prepare_later_host(struct later_host *later, const struct setup_wish *wish)
-{
-    struct admin *admin = later->admin;
-    struct setup *setup = &later->setup;
-    struct cluster_view *view = &later->view;
-    char why[WHY_TEXT_BYTES];
-    setup->is_open = !admin->inquiry->port->is_secure;
-    memcpy(setup->cluster.name, admin->inquiry->cluster->name, sizeof setup->cluster.name);
-    hosts_take_facts(view->hosts, view->host_count);
-    list_other_hosts(later);
-    if (setup_make_later(setup, wish, why) != AREG_OK)
-        return call_fail_usage(admin->call, "%s", why);
-    const struct cluster_host *own = &setup->cluster.hosts[setup->cluster.host_count - 1];
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        struct seed *seed = &setup->join[setup->join_count];
-        if (!host_is_there(host) || setup->join_count == HOST_COUNT_MAX)
-            continue;
-        if (host_id_equal(&host->id, &own->id))
-            return call_fail(admin->call, EXIT_CODE_CONFLICT, "a host %s runs at %s; choose another id", own->id.text,
-                             host->address);
-        if (strcasecmp(host->address, own->address) == 0)
-            return call_fail_usage(admin->call, "%s runs at %s; hosts on one machine need different ports",
-                                   host->id.text, host->address);
-        snprintf(seed->address, sizeof seed->address, "%s", host->address);
-        seed->has_key = !setup->is_open && host_key(host, &seed->key);
-        setup->join_count += setup->is_open || seed->has_key;
-    }
-    later->member.id = own->id;
-    memcpy(later->member.address, own->address, sizeof own->address);
-    newcomer_advise(view, &later->member, &later->prepared, &later->advice);
-    return setup->join_count > 0 ? EXIT_CODE_OK : admin_fail(admin, AREG_EUNAVAIL);
-}
-
-static enum exit_code run_init_host(struct call *call)
-{
-    struct admin *admin = call->own;
-    struct setup_wish wish = {0};
-    const char *parent = ".";
-    const struct flag flags[] = {
-        {"output", 'o', FLAG_TEXT, &parent, "DIR", "create the folder ID in DIR (default: the current directory)", 0,
-         0},
-        {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the host's data directory (default: /var/lib/areg/data)", 0, 0},
-        {"disk", 0, FLAG_TEXT, &wish.disks, "DIR", "the mount point of its own disk, as with init --disks", 0, 0},
-        {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
-         "where it serves metrics, or none (default: 127.0.0.1:9600)", 0, 0},
-        {0}};
-    enum exit_code code;
-    if (!call_parse(call, flags, &code))
-        return code;
-    wish.words = call->words;
-    struct later_host *later = calloc(1, sizeof *later);
-    if (!later)
-        return admin_fail(admin, AREG_ENOMEM);
-    later->admin = admin;
-    later->parent = parent;
-    code = admin_take_view(admin, VIEW_ALL_LIST, &later->view);
-    if (!code)
-        code = prepare_later_host(later, &wish);
-    if (!code)
-        code = write_later_host(later);
-    view_drop(&later->view);
-    free(later);
-    return code;
-}
-
-const struct command command_init_host = {
-    .name = "init-host",
-    .synopsis = "init-host [FLAG...] ID@ADDRESS[:PORT]",
-    .summary = "create the folder of one more host, and list its key",
-    .text =
-        "Create the folder ID with all that a later host needs, as init does for the first ones: its settings and,\n"
-        "in a secured cluster, a new key, which is added to the allow-list. Then print the commands that start the\n"
-        "host, and add it. While a member is down, they replace that member. ID and ADDRESS may be those of a lost "
-        "host.",
-    .examples = "  areg-reconfig init-host s6@10.0.0.6 -o " DIR_DEFAULT "\n",
-    .word_count_min = 1,
-    .word_count_max = 1,
-    .timeout_ms = TIMEOUT_MS_QUICK,
-    .lacks_pool = true,
-    .run = run_init_host,
 };

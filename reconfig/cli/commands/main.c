@@ -2,15 +2,35 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/console.h"
 
-static const struct command *const commands[] = {&command_init,     &command_init_host,  &command_restore,
-                                                 &command_status,   &command_top,        &command_plan,
-                                                 &command_advise,   &command_autopilot,  &command_apply,
-                                                 &command_progress, &command_resume,     &command_pause,
-                                                 &command_throttle, &command_ok_to_stop, &command_scrub,
-                                                 &command_repair,   &command_rescue,     &command_history,
-                                                 &command_undo,     &command_host,       &command_auto_rebuild,
-                                                 &command_pool,     &command_keygen,     &command_allow,
-                                                 &command_secure,   &command_seeds,      NULL};
+static const struct command *const commands[] = {&command_init,
+                                                 &command_init_host,
+                                                 &command_restore,
+                                                 &command_status,
+                                                 &command_top,
+                                                 &command_plan,
+                                                 &command_advise,
+                                                 &command_autopilot,
+                                                 &command_apply,
+                                                 &command_progress,
+                                                 &command_resume,
+                                                 &command_pause,
+                                                 &command_throttle,
+                                                 &command_ok_to_stop,
+                                                 &command_scrub,
+                                                 &command_repair,
+                                                 &command_rescue,
+                                                 &command_history,
+                                                 &command_undo,
+                                                 &command_host,
+                                                 &command_replace,
+                                                 &command_auto_rebuild,
+                                                 &command_pool,
+                                                 &command_keygen,
+                                                 &command_allow,
+                                                 &command_rotate,
+                                                 &command_secure,
+                                                 &command_seeds,
+                                                 NULL};
 static const char *const unsupported_commands[] = {NULL};
 
 static const struct program program = {

@@ -1,8 +1,11 @@
 #include "reconfig/cli/keys/setup.h"
 
 #include "core/base/minmax.h"
+#include "core/base/time_units.h"
 #include "core/cli/cluster_file.h"
 #include "core/cluster/address.h"
+#include "core/text/units.h"
+#include "reconfig/health/rebuild.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -21,9 +24,7 @@ _Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must
 
 /* ---------------------------------------------------------------- hosts */
 
-/* Add what people leave out: the scheme, the brackets of an IPv6 address, and the port. Returns the problem, or NULL.
- */
-static const char *complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port)
+const char *setup_complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port)
 {
     if (strncmp(text, SCHEME, strlen(SCHEME)) == 0)
         text += strlen(SCHEME);
@@ -63,7 +64,7 @@ static enum areg_error add_host(struct cluster *cluster, char *word, char why[WH
         return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid host id: " NAME_RULE, word, HOST_ID_BYTES_MAX);
     if (strcmp(host->id.text, SETUP_ADMIN_NAME) == 0)
         return why_fail(why, AREG_EINVAL, "the name " SETUP_ADMIN_NAME " is the admin's; give the host another id");
-    const char *problem = complete_address(address, host->address, HOST_PORT_DEFAULT);
+    const char *problem = setup_complete_address(address, host->address, HOST_PORT_DEFAULT);
     if (problem)
         return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid address: %s", address, problem);
     for (const struct cluster_host *other = cluster->hosts; other < host; other++) {
@@ -332,12 +333,16 @@ static bool are_neighbours(const struct cluster_host *a, const struct cluster_ho
            (address_scope(a->address) == ADDRESS_LOOPBACK && address_scope(b->address) == ADDRESS_LOOPBACK);
 }
 
+static unsigned long port_of(const struct cluster_host *host)
+{
+    return strtoul(strrchr(host->address, ':') + 1, NULL, 10);
+}
+
 /* Whether a host on the machine of `host` listens on this port. */
 static bool is_port_taken(const struct cluster *cluster, const struct cluster_host *host, unsigned long port)
 {
-    char name[ADDRESS_BYTES_MAX + 1];
     for (const struct cluster_host *other = cluster->hosts; other < cluster->hosts + cluster->host_count; other++)
-        if (are_neighbours(host, other) && strtoul(address_split(other->address, name), NULL, 10) == port)
+        if (are_neighbours(host, other) && port_of(other) == port)
             return true;
     return false;
 }
@@ -366,7 +371,7 @@ static enum areg_error choose_metrics(struct setup *setup, unsigned index, const
     const char *port_text = text + (text[0] == ':');
     const bool is_port = !port_text[strspn(port_text, "0123456789")];
     snprintf(typed, sizeof typed, "%s%s", is_port ? METRICS_HOST_DEFAULT ":" : "", is_port ? port_text : text);
-    const char *problem = complete_address(typed, address, METRICS_PORT_DEFAULT);
+    const char *problem = setup_complete_address(typed, address, METRICS_PORT_DEFAULT);
     if (problem)
         return why_fail(why, AREG_EINVAL, "--metrics takes HOST:PORT or none, not \"%.160s\": %s", text, problem);
     if (address_scope(address) == ADDRESS_ANYWHERE && host->neighbour_count + 1 < cluster->host_count)
@@ -397,7 +402,8 @@ static enum areg_error place_hosts(struct setup *setup, unsigned first, const ch
         for (unsigned j = 0; j < cluster->host_count; j++)
             if (j != i && are_neighbours(&cluster->hosts[i], &cluster->hosts[j])) {
                 host->neighbour_count++;
-                rank += j < i;
+                /* So the host of a disk gets the port of its predecessor. */
+                rank += host->disk.bytes > 0 ? port_of(&cluster->hosts[j]) < port_of(&cluster->hosts[i]) : j < i;
             }
         host->is_local = address_scope(cluster->hosts[i].address) == ADDRESS_LOOPBACK;
         host->is_service = !host->is_local && (host->neighbour_count == 0 || host->disk.bytes > 0);
@@ -464,6 +470,18 @@ static enum areg_error take_data(struct setup *setup, const char *data, char why
     return AREG_OK;
 }
 
+static enum areg_error take_founding(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
+{
+    uint64_t after_ns;
+    setup->founds_map = wish->disks || wish->auto_rebuild;
+    setup->auto_rebuild = wish->auto_rebuild;
+    if (wish->auto_rebuild && (units_parse_duration(wish->auto_rebuild, &after_ns) != AREG_OK ||
+                               after_ns < REBUILD_AFTER_S_MIN * SECOND || after_ns > REBUILD_AFTER_S_MAX * SECOND))
+        return why_fail(why, AREG_EINVAL, "--auto-rebuild takes a time from 10s to 720h, like 30m; not \"%.40s\"",
+                        wish->auto_rebuild);
+    return AREG_OK;
+}
+
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
 {
     struct cluster *cluster = &setup->cluster;
@@ -471,7 +489,7 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
         return why_fail(why, AREG_EINVAL,
                         "--name must have 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit",
                         CLUSTER_NAME_BYTES_MAX);
-    if (take_data(setup, wish->data, why))
+    if (take_data(setup, wish->data, why) || take_founding(setup, wish, why))
         return AREG_EINVAL;
     snprintf(cluster->name, sizeof cluster->name, "%s", wish->name);
     const char *code_text;
@@ -489,32 +507,112 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
     return error ? error : cluster_validate_addresses(cluster, why);
 }
 
-enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
+/* ---------------------------------------------------------------- later hosts */
+
+static void drop_predecessors(struct setup *setup, const struct member *heir)
 {
     struct cluster *cluster = &setup->cluster;
-    const char *word = wish->words[0];
-    const size_t id_bytes = strcspn(word, "@");
-    if (!word[id_bytes] || strpbrk(word, ",="))
-        return why_fail(why, AREG_EINVAL, "give one host as ID@ADDRESS, like s6@10.0.0.6; not \"%.160s\"", word);
-    char address[ADDRESS_BYTES_MAX + 1] = "";
-    (void)complete_address(word + id_bytes + 1, address, HOST_PORT_DEFAULT); /* add_hosts() reports its problem. */
     uint16_t count = 0;
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct cluster_host host = cluster->hosts[i];
         const struct setup_host place = setup->hosts[i];
         setup->hosts[i] = (struct setup_host){0};
-        if ((strlen(host.id.text) == id_bytes && strncmp(host.id.text, word, id_bytes) == 0) ||
-            strcasecmp(host.address, address) == 0)
+        if (host_id_equal(&host.id, &heir->id) || strcasecmp(host.address, heir->address) == 0)
             continue;
         cluster->hosts[count] = host;
         setup->hosts[count++] = place;
     }
     cluster->host_count = count;
+}
+
+enum areg_error setup_add_later(struct setup *setup, const struct setup_wish *wish, const struct member *hosts,
+                                unsigned host_count, char why[WHY_TEXT_BYTES])
+{
+    struct cluster *cluster = &setup->cluster;
     struct disks disks = {0};
-    if (take_data(setup, wish->data, why) || read_disks(wish, &disks, why) || add_hosts(cluster, word, why))
+    if (take_data(setup, wish->data, why) || read_disks(wish, &disks, why))
         return AREG_EINVAL;
-    if (disks.count > 1)
-        return why_fail(why, AREG_EINVAL, "a host has one disk; run this command for each, with another id and port");
-    setup->hosts[cluster->host_count - 1].disk = disks.at[0];
-    return place_hosts(setup, cluster->host_count - 1, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why);
+    if (disks.count > 0 && disks.count != host_count)
+        return why_fail(why, AREG_EINVAL, "give --disks one mount point for each host: %u, not %u", host_count,
+                        disks.count);
+    for (unsigned i = 0; i < host_count; i++)
+        drop_predecessors(setup, &hosts[i]);
+    for (unsigned i = 0; i < host_count; i++) {
+        char word[HOST_WORD_BYTES_MAX + 1];
+        snprintf(word, sizeof word, "%s@%s", hosts[i].id.text, hosts[i].address);
+        if (add_host(cluster, word, why) != AREG_OK)
+            return AREG_EINVAL;
+        setup->hosts[cluster->host_count - 1].disk = disks.at[i];
+    }
+    setup->later_count = host_count;
+    return place_hosts(setup, cluster->host_count - host_count, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT,
+                       why);
+}
+
+void setup_note_id(struct setup *setup, const char *id)
+{
+    const size_t digit_count = id[0] == 's' ? strspn(id + 1, "0123456789") : 0;
+    if (digit_count > 0 && digit_count < 9 && !id[1 + digit_count])
+        setup->next_number = (unsigned)u64_max(setup->next_number, strtoul(id + 1, NULL, 10) + 1);
+}
+
+/* The first of `count` consecutive ports, from that of `first` on, on which no host of its machine listens. */
+static unsigned long find_free_ports(const struct cluster *cluster, const struct cluster_host *first, unsigned count)
+{
+    unsigned long port = port_of(first);
+    for (unsigned long next = port; next < port + count; next++)
+        if (is_port_taken(cluster, first, next))
+            port = next + 1;
+    return port;
+}
+
+/* Without a `name`, the host gets the next number. */
+static enum areg_error name_later_host(const struct setup *setup, struct slice name, unsigned index, unsigned count,
+                                       struct host_id *id, char why[WHY_TEXT_BYTES])
+{
+    char text[2 * HOST_ID_BYTES_MAX];
+    const int bytes = (int)u64_min(name.bytes, HOST_ID_BYTES_MAX + 1);
+    if (!name.at)
+        snprintf(text, sizeof text, "s%u", setup->next_number + index);
+    else if (count > 1)
+        snprintf(text, sizeof text, "%.*s-%u", bytes, (const char *)name.at, index + 1);
+    else
+        snprintf(text, sizeof text, "%.*s", bytes, (const char *)name.at);
+    if (!host_id_parse(text, id))
+        return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid host id: " NAME_RULE, text, HOST_ID_BYTES_MAX);
+    return AREG_OK;
+}
+
+enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
+{
+    const char *word = wish->words[0];
+    const char *at = strchr(word, '@');
+    const char *typed = at ? at + 1 : word;
+    if ((!at && !wish->disks) || strpbrk(word, ",= \t\r\n"))
+        return why_fail(why, AREG_EINVAL,
+                        "give one host as ID@ADDRESS, like s6@10.0.0.6, or one machine with --disks; not \"%.160s\"",
+                        word);
+    struct disks disks = {0};
+    if (read_disks(wish, &disks, why))
+        return AREG_EINVAL;
+    if (disks.count > CHANGE_HOST_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "give at most %d disks at a time", CHANGE_HOST_COUNT_MAX);
+    struct cluster_host first = {0};
+    char other[ADDRESS_BYTES_MAX + 1];
+    const char *problem = setup_complete_address(typed, first.address, HOST_PORT_DEFAULT);
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "\"%.160s\" is not a valid address: %s", typed, problem);
+    const bool has_port = !setup_complete_address(typed, other, "1") && strcmp(other, first.address) == 0;
+    const unsigned long port = has_port ? port_of(&first) : find_free_ports(&setup->cluster, &first, disks.count);
+    const struct slice name = at ? slice_borrow(word, (size_t)(at - word)) : (struct slice){0};
+    const unsigned count = disks.count > 0 ? disks.count : 1;
+    struct member hosts[CHANGE_HOST_COUNT_MAX] = {0};
+    *strrchr(first.address, ':') = 0;
+    for (unsigned i = 0; i < count; i++) {
+        if (name_later_host(setup, name, i, count, &hosts[i].id, why))
+            return AREG_EINVAL;
+        if (snprintf(hosts[i].address, sizeof hosts[i].address, "%s:%lu", first.address, port + i) > ADDRESS_BYTES_MAX)
+            return why_fail(why, AREG_EINVAL, "\"%.40s...\" is too long for an address", typed);
+    }
+    return setup_add_later(setup, wish, hosts, count, why);
 }

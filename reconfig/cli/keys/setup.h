@@ -32,7 +32,8 @@ struct setup_wish {
     const char *data;
     const char *disks; /* mount points, with commas between them. Each word then stands for one host on each */
     const char *metrics;
-    bool is_transactional; /* one transactional pool, instead of a plain one and "meta" */
+    const char *auto_rebuild; /* the time, for the first map */
+    bool is_transactional;    /* one transactional pool, instead of a plain one and "meta" */
     bool has_gateway;
 };
 
@@ -58,7 +59,11 @@ struct setup {
     const char *data;                        /* of the wish */
     bool has_gateway;
     struct setup_gateway gateway;
-    /* Only for a later host, which is the last one of `cluster`. That has only hosts then. */
+    bool founds_map;          /* the hosts do, and spread the pools */
+    const char *auto_rebuild; /* of the wish */
+    /* Only for later hosts, which are the last ones of `cluster`. That has only hosts then. */
+    unsigned later_count;
+    unsigned next_number;             /* of the first id like s7 that no host has had */
     struct seed join[HOST_COUNT_MAX]; /* the hosts that run */
     unsigned join_count;
     bool is_open; /* the cluster has no keys */
@@ -70,9 +75,20 @@ const char *setup_disk_data(const struct setup_host *host, char data[PATH_MAX]);
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;
 /**
- * The same for one more host, from one word. The caller has listed the other hosts in `cluster`, with their `metrics`
- * if it knows them, and sets `join` and `is_open`. The new host takes the place of one with its id or its address.
+ * The same for later hosts: one for each disk, or a single one. The caller has listed the other hosts in `cluster`,
+ * with their `metrics` if it knows them, and sets `join` and `is_open`. A new host takes the place of one with its id
+ * or its address.
  */
+enum areg_error setup_add_later(struct setup *setup, const struct setup_wish *wish, const struct member *hosts,
+                                unsigned host_count, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** Raise `next_number` above this id, if it is like s7. */
+void setup_note_id(struct setup *setup, const char *id);
+/** setup_add_later() for the hosts that the wish names in one word. It needs `next_number`. */
 enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES]) MUST_USE;
+
+/**
+ * Add what people leave out: the scheme, the brackets of an IPv6 address, and `port`. Returns the problem, or NULL.
+ */
+const char *setup_complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port);
 
 #endif

@@ -24,8 +24,6 @@
 #include <unistd.h>
 
 #define GENESIS_NAME "genesis.conf"
-#define ALLOW_NAME "allow.conf"
-#define HOST_KEY_NAME "host.secret"
 #define ADMIN_KEY_NAME SETUP_ADMIN_NAME ".secret"
 #define GATEWAY_KEY_NAME "s3-client.secret"
 #define SERVICE_DATA "/var/lib/areg/data"
@@ -37,6 +35,7 @@ enum { INNER_PATH_BYTES = 128 };
  */
 struct draft {
     const struct setup *setup;
+    unsigned later; /* the position of the later host whose folder it is */
     char dir[PATH_MAX];
     struct seed seeds[HOST_COUNT_MAX];
     struct allow_record records[HOST_COUNT_MAX + 2];
@@ -113,9 +112,16 @@ static bool print_host_settings(FILE *to, const struct draft *draft, unsigned ow
     fputs(";\n", to);
     if (host->disk.bytes > 0)
         print_disk(to, host);
+    if (setup->auto_rebuild) {
+        fputs("first_map = { founder = \"hosts\"; auto_rebuild = ", to);
+        conf_print_text(to, setup->auto_rebuild);
+        fputs("; };\n", to);
+    } else if (setup->founds_map) {
+        fputs("first_map = { founder = \"hosts\"; };\n", to);
+    }
     if (!setup->is_open)
-        fprintf(to, "security = { secret = \"" HOST_KEY_NAME "\"; %s};\n",
-                setup->join_count > 0 ? "" : "allow = \"" ALLOW_NAME "\"; ");
+        fprintf(to, "security = { secret = \"" SETUP_HOST_KEY "\"; %s};\n",
+                setup->join_count > 0 ? "" : "allow = \"" SETUP_ALLOW_FILE "\"; ");
     if (host->metrics[0])
         fprintf(to, "metrics = { listen = \"%s\"; };\n", host->metrics);
     return true;
@@ -156,8 +162,10 @@ struct folder {
 
 static const struct folder host_folder = {
     .role = ROLE_HOST,
-    .key_name = HOST_KEY_NAME,
-    .files = {{SETUP_HOST_SETTINGS, print_host_settings}, {GENESIS_NAME, print_genesis}, {ALLOW_NAME, print_allow}},
+    .key_name = SETUP_HOST_KEY,
+    .files = {{SETUP_HOST_SETTINGS, print_host_settings},
+              {GENESIS_NAME, print_genesis},
+              {SETUP_ALLOW_FILE, print_allow}},
 };
 static const struct folder admin_folder = {
     .name = SETUP_ADMIN_NAME,
@@ -262,7 +270,7 @@ static enum areg_error write_s3_user(const struct draft *draft, char why[WHY_TEX
 /* It gets the cluster file and the allow-list from the other hosts. */
 static enum areg_error write_later_host(struct draft *draft, char why[WHY_TEXT_BYTES])
 {
-    const unsigned owner = draft->setup->cluster.host_count - 1;
+    const unsigned owner = draft->later;
     const enum areg_error error = draft->setup->is_open ? AREG_OK : write_key(draft, owner, why);
     return error ? error : write_public(draft, owner, &host_folder.files[0], why);
 }
@@ -316,10 +324,10 @@ static void add_prepared(struct setup *setup, const config_t *conf)
     struct cluster_host host = {0};
     const char *id;
     const char *address;
-    const char *metrics;
-    if (!config_lookup_string(conf, "id", &id) || !host_id_parse(id, &host.id) ||
-        !config_lookup_string(conf, "metrics.listen", &metrics))
+    const char *metrics = "";
+    if (!config_lookup_string(conf, "id", &id) || !host_id_parse(id, &host.id))
         return;
+    config_lookup_string(conf, "metrics.listen", &metrics);
     int index = cluster_host_index(cluster, &host.id);
     if (index < 0 && cluster->host_count < HOST_COUNT_MAX - 1 && config_lookup_string(conf, "listen", &address) &&
         address_is_valid(address)) {
@@ -366,7 +374,7 @@ static uint64_t folder_made_ns(const struct setup *setup, const char *parent, co
 {
     char path[PATH_MAX];
     struct stat file;
-    snprintf(path, sizeof path, "%s/%s/%s", parent, name, setup->is_open ? SETUP_HOST_SETTINGS : HOST_KEY_NAME);
+    snprintf(path, sizeof path, "%s/%s/%s", parent, name, setup->is_open ? SETUP_HOST_SETTINGS : SETUP_HOST_KEY);
     return stat(path, &file) == 0 ? (uint64_t)file.st_mtim.tv_sec * SECOND + (uint64_t)file.st_mtim.tv_nsec : 0;
 }
 
@@ -380,6 +388,7 @@ void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_
         char path[PATH_MAX];
         char why[CONF_WHY_BYTES];
         config_t conf;
+        setup_note_id(setup, name);
         snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, name);
         if (name[0] != '.' && conf_open(&conf, path, why) == AREG_OK) {
             add_prepared(setup, &conf);
@@ -450,8 +459,9 @@ static enum areg_error write_and_publish(struct draft *draft, const char *path, 
     return error;
 }
 
-enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
-                            struct allow_record *later_key, char why[WHY_TEXT_BYTES])
+/* `key` is NULL for a new cluster. */
+static enum areg_error write_directory(const struct setup *setup, unsigned later, const char *dir, char path[PATH_MAX],
+                                       struct public_key *key, char why[WHY_TEXT_BYTES])
 {
     enum areg_error error = find_place(dir, path, why);
     if (error)
@@ -460,6 +470,7 @@ enum areg_error setup_write(const struct setup *setup, const char *dir, char pat
     if (!draft)
         return why_fail(why, AREG_ENOMEM, "out of memory");
     draft->setup = setup;
+    draft->later = later;
     /* The usual signals cancel the run. All others, like SIGQUIT, wait for its end. */
     sigset_t all;
     sigset_t before;
@@ -469,8 +480,19 @@ enum areg_error setup_write(const struct setup *setup, const char *dir, char pat
     error = write_and_publish(draft, path, signal_fd, why);
     signals_close(signal_fd);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (later_key)
-        *later_key = draft->records[setup->cluster.host_count - 1];
+    if (key)
+        *key = draft->records[later].key;
     free(draft);
     return error;
+}
+
+enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX], char why[WHY_TEXT_BYTES])
+{
+    return write_directory(setup, 0, dir, path, NULL, why);
+}
+
+enum areg_error setup_write_later(const struct setup *setup, unsigned index, const char *dir, char path[PATH_MAX],
+                                  struct public_key *key, char why[WHY_TEXT_BYTES])
+{
+    return write_directory(setup, index, dir, path, key, why);
 }

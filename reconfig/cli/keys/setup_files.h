@@ -17,20 +17,25 @@
 #include <limits.h>
 
 #define SETUP_HOST_SETTINGS "aregd.conf"
+#define SETUP_HOST_KEY "host.secret"
+#define SETUP_ALLOW_FILE "allow.conf"
 #define SETUP_ADMIN_SETTINGS "client.conf"
 #define SETUP_ADMIN_VARIABLES "s3.sh"
 #define SETUP_GATEWAY_SETTINGS "s3-client.conf"
 
 /**
  * Create `dir`, or replace it if it is empty. It appears whole or not at all: after an error, nothing is left. `path`
- * gets the absolute path. For a later host, `dir` is its own folder, and `*later_key` gets its record; else that is
- * NULL. AREG_EIO, AREG_ENOMEM, AREG_ECANCELED (a signal has arrived).
+ * gets the absolute path. AREG_EIO, AREG_ENOMEM, AREG_ECANCELED (a signal has arrived).
  */
 enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
-                            struct allow_record *later_key, char why[WHY_TEXT_BYTES]) MUST_USE;
+                            char why[WHY_TEXT_BYTES]) MUST_USE;
+/** The same for the folder of the later host at this position of the cluster. `*key` gets its public key. */
+enum areg_error setup_write_later(const struct setup *setup, unsigned index, const char *dir, char path[PATH_MAX],
+                                  struct public_key *key, char why[WHY_TEXT_BYTES]) MUST_USE;
 /**
  * Before setup_make_later(): add the hosts for which init-host has made a folder in `parent`, unless they are listed.
  * `recent` gets those whose folders it has made for this cluster after `since_ns`, in the order of their names.
+ * It also raises `next_number` above all names in `parent`.
  */
 void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_ns, struct prepared_hosts *recent);
 

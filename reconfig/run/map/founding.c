@@ -1,143 +1,21 @@
 #include "reconfig/run/map/founding.h"
 
-#include "core/base/minmax.h"
-#include "core/cluster/map_pools.h"
-#include "reconfig/health/balance.h"
 #include "reconfig/health/health.h"
-#include "reconfig/placement/map_edit.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/starting.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-/* ---------------------------------------------------------------- weights */
-
-static uint32_t round_weight(double weight)
-{
-    return weight < 1 ? 1 : weight < HOST_WEIGHT_MAX ? (uint32_t)(weight + 0.5) : HOST_WEIGHT_MAX;
-}
-
-uint32_t default_weight(const struct map *map, const struct cluster_view *view, uint64_t capacity_bytes)
-{
-    double weight_sum = 0;
-    double bytes_sum = 0;
-    unsigned count = 0;
-    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
-        const uint64_t bytes = host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id));
-        if (bytes == 0 || host->weight == 0)
-            continue;
-        weight_sum += host->weight;
-        bytes_sum += (double)bytes;
-        count++;
-    }
-    if (count == 0)
-        return 1;
-    return round_weight(capacity_bytes > 0 ? (double)capacity_bytes * weight_sum / bytes_sum : weight_sum / count);
-}
-
-void weigh_hosts(struct map *map, const struct cluster_view *view)
-{
-    const double gib_bytes = 1 << 30;
-    uint64_t bytes_max = 0;
-    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
-        bytes_max = u64_max(bytes_max, host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id)));
-    /* Whole GiB are too coarse for small hosts. */
-    const double unit_bytes = (double)bytes_max < 10 * gib_bytes ? (double)bytes_max / 100 : gib_bytes;
-    for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
-        const uint64_t bytes = host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id));
-        host->weight = bytes > 0 ? round_weight((double)bytes / unit_bytes) : 0;
-    }
-    const uint32_t mean = default_weight(map, view, 0);
-    for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
-        host->weight = host->weight ? host->weight : mean;
-}
-
 /* ---------------------------------------------------------------- the map that the founding would give */
-
-/* A host of the cluster file that has never been a member. Other hosts without a shard were removed. */
-static bool is_spare(const struct cluster *cluster, const struct host_asked *host)
-{
-    const int position = cluster_host_index(cluster, &host->id);
-    bool is_unused = position >= 0 && host->membership_count == 0;
-    for (const struct pool *pool = cluster->pools; is_unused && pool < cluster->pools + cluster->pool_count; pool++)
-        is_unused = !memchr(pool->member_hosts, position, pool->code.n);
-    return is_unused;
-}
-
-/* Replace the hosts of the cluster file by the present members. */
-static bool take_configs(struct map_edit *edit, const struct cluster_view *view)
-{
-    edit->map->host_count = 0;
-    for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++) {
-        *pool =
-            (struct map_pool){pool->pool, POOL_READY, .shards = calloc(pool->pool.shard_count, sizeof *pool->shards)};
-        if (!pool->shards)
-            return map_edit_refuse(edit, "out of memory");
-    }
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        /* After an interrupted change, the shards of a pool differ in their size. Then its first shard counts. */
-        const struct config *first = &shards_find(&view->shards, shard->pool->shard_first)->current;
-        struct config config = shard->current.member_count == first->member_count ? shard->current : *first;
-        for (unsigned i = 0; i < config.member_count; i++) {
-            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config.members[i].id);
-            memcpy(config.members[i].address, host->address, sizeof host->address);
-            /* A c0 names no incarnations. A host that does not serve may have a new, empty disk. */
-            if (member_state(&config, i, host) == MEMBER_UP)
-                config.members[i].incarnation = host->hello.incarnation;
-        }
-        config.shard = shard->shard;
-        if (!map_edit_want(edit, &config))
-            return false;
-    }
-    return true;
-}
-
-/* Add the spare hosts, racks, weights, and the map's own pool. A pool that has every host is on all hosts. */
-static bool take_hosts(struct map_edit *edit, const struct cluster *cluster, const struct cluster_view *view)
-{
-    struct map *map = edit->map;
-    struct host_set up = {0};
-    for (const struct host_asked *asked = view->hosts; asked < view->hosts + view->host_count; asked++) {
-        struct map_host host = {asked->id, .weight = 1,
-                                .incarnation = host_is_there(asked) ? asked->hello.incarnation : 0};
-        memcpy(host.address, asked->address, sizeof host.address);
-        if (is_spare(cluster, asked) && !map_edit_add_host(edit, &host))
-            return false;
-    }
-    weigh_hosts(map, view);
-    for (unsigned i = 0; i < map->host_count; i++) {
-        const int first = cluster_host_index(cluster, &map->hosts[i].id);
-        char why[OBSTACLE_TEXT_BYTES];
-        if (first >= 0)
-            memcpy(map->hosts[i].rack, cluster->hosts[first].rack, sizeof map->hosts[i].rack);
-        if (map->hosts[i].incarnation != 0 && !host_is_obstacle(map, i, view, why))
-            host_set_add(&up, i);
-    }
-    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        if (map_pool_host_count(map, pool) == map->host_count)
-            *pool = (struct map_pool){pool->pool, POOL_READY, .is_on_all = true, .shards = pool->shards};
-    return map_edit_add_own_pool(edit, &up);
-}
 
 static enum exit_code forecast_map(const struct admin *admin, const struct cluster_view *view, struct map **map)
 {
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->error || !shard->has_current)
             return shard_check_settled(admin, shard);
-    struct map *genesis = map_of_genesis(admin->inquiry->cluster);
-    if (!genesis)
-        return admin_fail(admin, AREG_ENOMEM);
-    struct map_edit edit;
-    const bool is_begun = map_edit_begin(&edit, genesis);
-    edit.is_forced = true;
-    if (is_begun && take_configs(&edit, view) && take_hosts(&edit, admin->inquiry->cluster, view) &&
-        map_edit_finish(&edit))
-        *map = map_ref(edit.map);
-    map_edit_fini(&edit);
-    map_unref(genesis);
-    return *map ? EXIT_CODE_OK : admin_fail_with(admin, EXIT_CODE_REFUSED, "the map cannot be founded: %s", edit.why);
+    char why[MAP_EDIT_WHY_BYTES];
+    const enum areg_error error = first_map_forecast(admin->inquiry->cluster, view, map, why);
+    return error == AREG_EINVAL ? admin_fail_with(admin, EXIT_CODE_REFUSED, "the map cannot be founded: %s", why)
+                                : admin_fail(admin, error);
 }
 
 /* Without a map, the view ends with the spare hosts, and hardly waits for them. But only hosts that answer get slots.
@@ -148,7 +26,7 @@ static enum areg_error await_spares(struct inquiry *inquiry, struct cluster_view
     bool has_slow = false;
     while (first > 0 && view->hosts[first - 1].wait == DIRECT_OPTIONAL) {
         struct host_asked *host = &view->hosts[--first];
-        const bool is_slow = !host->has_answered && !host->denial && is_spare(inquiry->cluster, host);
+        const bool is_slow = !host->has_answered && !host->denial && host_is_spare(inquiry->cluster, host);
         host->wait = is_slow ? DIRECT_AWAITED : DIRECT_NEVER;
         has_slow |= is_slow;
     }
@@ -235,13 +113,9 @@ void founding_check(const struct cluster_view *view, struct problems *problems)
 
 enum exit_code founding_run(const struct admin *admin, const struct map *forecast)
 {
-    struct map *draft = map_copy(forecast);
+    struct map *draft = first_map_draft(forecast);
     if (!draft)
         return admin_fail(admin, AREG_ENOMEM);
-    for (struct map_pool *pool = draft->pools; shard_is_genesis(pool->pool.shard_first); pool++) {
-        free(pool->shards);
-        pool->shards = NULL;
-    }
     map_sign(admin, draft, "");
     const struct map_outcome found = map_access(admin, (struct map_job_options){.goal = MAP_FOUND, .edited = draft});
     map_unref(draft);

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_RUN_MAP_FOUNDING_H
 #define RECONFIG_RUN_MAP_FOUNDING_H
 
+#include "reconfig/health/first_map.h"
 #include "reconfig/run/change/proposal.h"
 
 /**
@@ -17,10 +18,5 @@ void founding_check(const struct cluster_view *view, struct problems *problems);
 enum exit_code founding_run(const struct admin *admin, const struct map *forecast) MUST_USE;
 /** Complete a founding that another command has begun. */
 enum exit_code founding_complete(struct admin *admin) MUST_USE;
-
-/** Give each host its capacity in GiB as its weight. This moves no slot. */
-void weigh_hosts(struct map *map, const struct cluster_view *view);
-/** A capacity in the unit that the weights of the map have. For 0 bytes (unknown), the mean weight. */
-uint32_t default_weight(const struct map *map, const struct cluster_view *view, uint64_t capacity_bytes);
 
 #endif

@@ -14,12 +14,22 @@ static bool set_host(struct edit *edit, const struct host_id *id)
            (flags->weight == NOT_GIVEN || map_edit_set_weight(&edit->made, id, (uint32_t)flags->weight));
 }
 
+static bool replace_host(struct edit *edit, const struct map_host *known, const struct map_host *host)
+{
+    if (known->incarnation == host->incarnation && strcmp(known->address, host->address) == 0)
+        return true;
+    return map_edit_add_host(&edit->made, host) &&
+           (known->weight > 0 || map_edit_set_weight(&edit->made, &host->id, 0));
+}
+
 /* A second host with the id of one that serves is more likely a mistake than a move. */
 static enum exit_code add_host(struct edit *edit, const struct map_host *host)
 {
     const int position = map_host_index(edit->base, &host->id);
     const struct map_host *known = position >= 0 ? &edit->base->hosts[position] : NULL;
     const char *id = host->id.text;
+    if (known && !known->is_leaving && ((const struct host_command *)edit->arg)->replaces)
+        return edit_verdict(edit, replace_host(edit, known, host));
     if (known && !known->is_leaving && strcmp(known->address, host->address) != 0)
         return admin_fail_with(
             edit->admin, EXIT_CODE_REFUSED,

@@ -11,6 +11,7 @@ struct host_command {
     const struct edit_flags *flags;
     enum edit_verb verb;
     bool is_plan;
+    bool replaces; /* a host to add takes the place of the one with its id, also at another address */
     unsigned host_count;
     struct map_host hosts[CHANGE_WORD_COUNT_MAX]; /* each once; only those to add have more than an id */
 };

@@ -161,7 +161,8 @@ enum exit_code allow_place_read(struct allow_place *place)
     return code ? code : allow_place_check(place);
 }
 
-static enum exit_code check_safety(const struct allow_place *place)
+/* `other_way` follows the remedy. */
+static enum exit_code check_safety(const struct allow_place *place, const char *other_way)
 {
     char why[EDIT_WHY_BYTES];
     const struct key_users users = {.own = place->is_file ? NULL : &place->admin->own_key,
@@ -169,7 +170,7 @@ static enum exit_code check_safety(const struct allow_place *place)
                                     .host_count = place->view.host_count};
     if (allow_edit_is_safe(place->view.list, place->merged, users, why))
         return EXIT_CODE_OK;
-    return admin_fail_with(place->admin, EXIT_CODE_REFUSED, "%s, or use --force; nothing was changed", why);
+    return admin_fail_with(place->admin, EXIT_CODE_REFUSED, "%s%s; nothing was changed", why, other_way);
 }
 
 enum exit_code allow_place_edit(struct allow_place *place, const struct allow_edit *edit, bool is_forced)
@@ -187,6 +188,19 @@ enum exit_code allow_place_edit(struct allow_place *place, const struct allow_ed
         return admin_fail_with(place->admin, code, "%s", why);
     code = merge(place);
     if (!code && !is_forced)
-        code = check_safety(place);
+        code = check_safety(place, ", or use --force");
+    return code ? code : allow_place_store(place);
+}
+
+enum exit_code allow_place_put(struct allow_place *place, struct allow_record *records, unsigned record_count)
+{
+    for (unsigned i = 0; i < record_count; i++)
+        records[i].version = allow_next_version(place->view.list);
+    enum exit_code code =
+        admin_fail(place->admin, allow_create(&place->changes, records, record_count, (struct allow_closing){0}));
+    if (!code)
+        code = merge(place);
+    if (!code)
+        code = check_safety(place, "");
     return code ? code : allow_place_store(place);
 }

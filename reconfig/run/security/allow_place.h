@@ -27,6 +27,11 @@ struct allow_place {
 enum exit_code allow_place_read(struct allow_place *place) MUST_USE;
 /** Read the list, check the edit, and store it. With `is_forced`, it may lock out an admin or a member. */
 enum exit_code allow_place_edit(struct allow_place *place, const struct allow_edit *edit, bool is_forced) MUST_USE;
+/**
+ * After allow_place_check(): store these records, listed or removed, in one change. They get their version. It is
+ * refused if it locks anybody out.
+ */
+enum exit_code allow_place_put(struct allow_place *place, struct allow_record *records, unsigned record_count) MUST_USE;
 /** After a change in the cluster: whether the host at this position of the view is a member that has not stored it. */
 bool allow_place_lacks(const struct allow_place *place, unsigned index);
 void allow_place_fini(struct allow_place *place);

@@ -127,9 +127,9 @@ void advised_command_words(const struct cluster_view *view, const struct advised
         break;
     case VERB_HOST_ADD:
         add_pair(words, "host", "add");
-        if (command->host_count > 0)
-            add_successor(words, &command->hosts[0]);
-        else
+        for (unsigned i = 0; i < command->host_count; i++)
+            add_successor(words, &command->hosts[i]);
+        if (command->host_count == 0)
             add(words, NEW_HOST);
         break;
     case VERB_POOL_SET:

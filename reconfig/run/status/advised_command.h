@@ -14,7 +14,7 @@ enum advised_verb {
     VERB_HOST_MOVE,   /* host move s2@tcp://h9:7600, for the hosts of host_may_have_moved() */
     /* These make `pool` tolerate a failure. */
     VERB_RECODE,   /* apply --pool data recode repl:3 add NEW@ADDRESS */
-    VERB_HOST_ADD, /* host add NEW@ADDRESS; or with a host, its heir */
+    VERB_HOST_ADD, /* host add NEW@ADDRESS; or with hosts, their heirs */
     VERB_POOL_SET, /* pool set data --code repl:3 */
 };
 

@@ -237,3 +237,20 @@ void newcomer_advise(const struct cluster_view *view, const struct member *newco
         append(advice, (struct advised_command){.verb = VERB_RESUME});
     advise_change(view, newcomer, prepared, &lost, advice);
 }
+
+void newcomers_advise(const struct cluster_view *view, const struct member *newcomers, unsigned newcomer_count,
+                      struct newcomer_advice *advice)
+{
+    static const struct prepared_hosts none;
+    struct remedy lost = {0};
+    newcomer_advise(view, newcomers, &none, advice);
+    struct advised_command addition = {VERB_HOST_ADD, newcomer_count, .is_detached = advice->is_paused};
+    for (unsigned i = 0; i < newcomer_count; i++)
+        addition.hosts[i] = (struct advised_host){newcomers[i].id, SUCCESSOR_NONE, &newcomers[i]};
+    if (advice->kind == NEWCOMER_READY && find_lost(view, &lost) && lost.host_count == 0) {
+        advice->commands[advice->command_count - 1] = addition;
+        return;
+    }
+    advice->kind = NEWCOMER_NEEDS_STATUS;
+    advice->later = addition;
+}

@@ -35,5 +35,8 @@ struct newcomer_advice {
 /** Call it after hosts_take_facts(). The newcomer does not run yet, and may have the id of a lost host. */
 void newcomer_advise(const struct cluster_view *view, const struct member *newcomer,
                      const struct prepared_hosts *prepared, struct newcomer_advice *advice);
+/** The same for several hosts with new ids and addresses. They are added together, and replace no host. */
+void newcomers_advise(const struct cluster_view *view, const struct member *newcomers, unsigned newcomer_count,
+                      struct newcomer_advice *advice);
 
 #endif

@@ -163,6 +163,7 @@ class Init(unittest.TestCase):
             (["--disks", "/a,", "db1"], "mount point"), (["--disks", "/", "db1"], "mount point"),
             (["--disks", "/a,/a/", "db1"], "given twice"), (["--disks", "/a", "--data", "/b", "db1"], "either"),
             (["--disks", "/a,/b", "db1:65535"], "1 to 65535"), (["--disks", "/a,/b", "db1:1", "db1:2"], "given twice"),
+            (["--auto-rebuild", "9s", "db1"], "10s to 720h"),
             (["--name", 'a"b', "db1"], "--name"), (["--data", "here", "db1"], "absolute"),
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),

@@ -126,7 +126,7 @@ class Machines(unittest.TestCase):
         self.assertIn(b"would stop pool wide; that takes more machines, racks", cluster.reconfig("status").stdout)
 
 
-def enter_network():
+def enter_network(machines=MACHINES):
     unshare = ["unshare", "--map-root-user", "--net", "--mount"]
     if not os.environ.get("AREG_TEST_OWN_NETWORK"):
         if harness.run([*unshare, "ip", "link", "set", "lo", "up"]).returncode != 0:
@@ -135,7 +135,7 @@ def enter_network():
         variables = {"AREG_TEST_OWN_NETWORK": "1", "PYTHONPATH": os.path.dirname(harness.__file__)}
         os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], os.environ | variables)
     must(harness.run(["ip", "link", "set", "lo", "up"]))
-    for machine in MACHINES:
+    for machine in machines:
         must(harness.run(["ip", "address", "add", f"{machine}/32", "dev", "lo"]))
 
 

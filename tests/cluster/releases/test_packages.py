@@ -205,11 +205,11 @@ class Packages(unittest.TestCase):
         """Their hosts keep running."""
         machine, addresses = self.hosts[3], {"s6": 7601, "s7": 7602}
         for name, port in addresses.items():
-            self.admin.must(f"areg-reconfig init-host {name}@{machine.address}:{port} --disk /srv/{name} -o ~/setup")
+            self.admin.must(f"areg-reconfig init-host {name}@{machine.address}:{port} --disks /srv/{name} -o ~/setup")
             shutil.copytree(self.admin.root / "root/setup" / name, machine.root / "etc/areg" / name)
-            machine.must(f"install -d -o areg -g areg -m 700 /srv/{name}/areg")
+            machine.must(f"mkdir /srv/{name}")
             self.assertNotEqual(machine.run(f"systemctl start aregd@{name}").returncode, 0)
-            machine.must(f"mount -t tmpfs disk /srv/{name}; install -d -o areg -g areg -m 700 /srv/{name}/areg")
+            machine.must(f"mount -t tmpfs -o mode=755 disk /srv/{name}")
         harness.wait_until(lambda: machine.run("systemctl is-active aregd@s6 aregd@s7").stdout == b"active\n" * 2, 120,
                            "systemd starts the hosts once their disks are mounted")
         self.assertIn("no disk is mounted on /srv/s6", machine.must("journalctl -u aregd@s6"))

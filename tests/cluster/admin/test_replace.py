@@ -1,0 +1,264 @@
+"""
+Machines with disks, from init to their replacement, and the rotation of keys.
+
+It runs in namespaces of its own, where an address is a machine. In place of the printed scp and ssh, it runs each host
+in its folder.
+"""
+
+import json
+import re
+import shutil
+import signal
+import unittest
+
+import harness
+from admin.test_machines import enter_network
+from harness import must
+
+MACHINES = [f"10.0.0.{i}" for i in range(1, 6)]
+CONFLICT, INCOMPLETE, REFUSED = 5, 6, 9
+SECONDS_MAX = 120
+
+
+class Site(unittest.TestCase):
+    def setUp(self):
+        self.site = self.enterContext(harness.Clients("replace", secure=True))
+        self.setup = self.site.dir / "setup"
+        self.site.seeds = str(self.setup / "admin/client.conf")
+        self.disks = [self.site.dir / name for name in ("a", "b")]
+        self.hosts = {}
+        for disk in self.disks:
+            disk.mkdir()
+
+    def run_command(self, *words, code=0):
+        result = self.site.reconfig(*words)
+        self.assertEqual(result.returncode, code, result)
+        return (result.stdout + result.stderr).decode()
+
+    def begin_waiting(self, *words):
+        """Returns the command's process, when it waits for the admin."""
+        command = self.enterContext(self.site.reconfig_begin(*words))
+        self.addCleanup(command.kill)
+        while b"waiting for" not in (line := harness.next_line(command.stderr)):
+            self.assertIn(b"not stored yet", line)
+        return command
+
+    def start(self, *folders):
+        """Each host has empty disks of its own."""
+        script = 'for disk in "$@"; do mount -t tmpfs disk "$disk"; done; exec "$0" -q --sync none -c "$C"'
+        for folder in folders:
+            host = harness.start(["env", f"C={folder}/aregd.conf", "unshare", "--mount", "sh", "-ec", script,
+                                  harness.program("aregd"), *map(str, self.disks)])
+            self.hosts[folder] = self.enterContext(host)
+            self.addCleanup(host.kill)
+
+    def lose(self, *folders):
+        for folder in folders:
+            self.hosts[folder].kill()
+            self.hosts[folder].wait()
+
+    def folders(self, *numbers):
+        return [self.setup / f"s{number}" for number in numbers]
+
+    def listed_hosts(self):
+        return {host["id"]: host for host in json.loads(self.site.reconfig("host", "list", "--json").stdout)["hosts"]}
+
+    def keys(self, name):
+        peers = json.loads(must(self.site.reconfig("allow", "list", "--json")).stdout)["peers"]
+        return [peer["key"] for peer in peers if peer["name"] == name]
+
+    def key_in(self, path):
+        return re.search(r'public = "(\w+)"', path.read_text())[1]
+
+    def await_health(self, is_so=lambda status: True):
+        def is_healthy():
+            status = json.loads(self.site.reconfig("status", "--json").stdout)
+            return status.get("health") == "healthy" and is_so(status)
+
+        harness.wait_until(is_healthy, SECONDS_MAX, "the cluster is healthy")
+
+    def init(self, *flags, machine_count=3, disk_count=2):
+        self.disk_list = ",".join(map(str, self.disks[:disk_count]))
+        machines = [f"r{i}={machine}" for i, machine in enumerate(MACHINES[:machine_count])]
+        printed = self.run_command("init", "--transactional", "--shards", 4, "--disks", self.disk_list, "-o", self.setup,
+                                   "--metrics", "none", *flags, *machines)
+        self.assertNotIn("pool set", printed)
+
+    def await_spreading(self, host_count):
+        harness.wait_until(lambda: b"pools on all hosts" in self.site.reconfig("history").stdout, SECONDS_MAX,
+                           "the hosts spread the pool")
+        self.run_command("resume")
+        self.await_health(lambda status: len(status["hosts"]) == host_count)
+        must(self.site.areg("put", "--stdin", stdin=b"".join(b"key%d\tvalue\n" % i for i in range(32))))
+
+    def begin(self, *flags, disk_count=2):
+        self.init(*flags, disk_count=disk_count)
+        self.start(*self.folders(*range(1, 3 * disk_count + 1)))
+        self.await_spreading(3 * disk_count)
+
+    def assert_values(self):
+        self.assertEqual(len(must(self.site.areg("ls", "-q")).stdout.split()), 32)
+        self.assertEqual(must(self.site.areg("get", "key7")).stdout, b"value")
+
+
+class Disks(Site):
+    def test_the_hosts_found_the_map_and_a_further_machine_is_added_in_one_command(self):
+        self.begin("--auto-rebuild", "1h")
+        self.assertIn("on, after 60 min", self.run_command("auto-rebuild"))
+        self.assertTrue(all(host["slots"] > 0 for host in self.listed_hosts().values()))
+
+        refused = self.run_command("init-host", "--disks", self.disks[1], MACHINES[0], "-o", self.setup, code=2)
+        self.assertIn("s2 runs on the disk", refused)
+        printed = self.run_command("init-host", "--disks", self.disk_list, MACHINES[3], "-o", self.setup)
+        self.assertIn("systemctl enable --now aregd@s8\n", printed)
+        for setting in (f'mount = "{self.disks[1]}"', '"256 MiB"', f"{MACHINES[3]}:7601", "127.0.0.1:9601"):
+            self.assertIn(setting, (self.setup / "s8/aregd.conf").read_text())
+        self.start(*self.folders(7, 8))
+        self.run_command(*re.search(r"areg-reconfig (host add s7@\S+ s8@\S+)", printed)[1].split())
+        self.await_health(lambda status: len(status["hosts"]) == 8)
+        self.assert_values()
+        further = json.loads(self.run_command("init-host", "--disks", "/srv/c", MACHINES[0], "-o", self.setup, "--json"))
+        self.assertEqual((further["id"], further["address"]), ("s9", f"tcp://{MACHINES[0]}:7602"))
+
+    @harness.slow
+    def test_the_hosts_spread_the_pool_also_if_a_command_has_founded_the_map(self):
+        self.init("--auto-rebuild", "1h")
+        self.start(*self.folders(1, 2, 3, 4, 5))
+        self.await_health()
+        self.run_command("pool", "create", "more", "--code", "repl:3", "--shards", 1)
+        self.start(*self.folders(6))
+        self.await_spreading(6)
+        self.assertIn("on, after 60 min", self.run_command("auto-rebuild"))
+
+    @harness.slow
+    def test_the_advice_for_a_rescue_names_the_allow_file_of_each_disk(self):
+        self.begin()
+        self.lose(*self.folders(3, 4, 5, 6))
+        printed = self.run_command("init-host", "--disks", self.disks[0], MACHINES[3], "-o", self.setup, code=4)
+        self.assertEqual(re.findall("--file (.*)", printed), ["/etc/areg/s1/allow.conf", "/etc/areg/s2/allow.conf"])
+
+
+class Replace(Site):
+    def assert_replaced(self, before, folders, machine):
+        self.await_health()
+        after = self.listed_hosts()
+        for name, host in before.items():
+            self.assertEqual([after[name][field] for field in ("rack", "weight", "slots")],
+                             [host[field] for field in ("rack", "weight", "slots")])
+        for folder in folders:
+            key = self.key_in(folder / "host.secret")
+            self.assertEqual(self.keys(folder.name), [key])
+            self.assertIn(f"//{machine}:", after[folder.name]["address"])
+            self.assertIn(f"{after[folder.name]['address']}/{key}", (self.setup / "admin/client.conf").read_text())
+        self.assert_values()
+
+    def test_a_lost_machine_and_a_running_one_are_replaced_by_a_command_that_may_be_interrupted(self):
+        self.begin()
+        self.run_command("host", "set", "s3", "--weight", 7)
+        before = self.listed_hosts()
+        words = "replace", MACHINES[1], "-o", self.setup
+        self.assertIn("ok-to-stop s3", self.run_command(*words, code=REFUSED))
+        self.lose(*self.folders(3, 4))
+        self.assertIn("give --disks", self.run_command(*words[:2], "-o", self.site.dir, code=2))
+        self.assertIn("enable --now aregd@s4\n", self.run_command(*words, "--no-wait", code=INCOMPLETE))
+        self.assertIn("unfinished", self.run_command(*words, MACHINES[3], code=CONFLICT))
+        command = self.begin_waiting(*words)
+        command.terminate()
+        self.assertEqual(harness.finish(command, SECONDS_MAX).returncode, INCOMPLETE)
+        command = self.begin_waiting(*words)
+        folders = [self.setup / f"replace-{MACHINES[1]}" / name for name in ("s3", "s4")]
+        self.start(*folders)
+        must(harness.finish(command, SECONDS_MAX))
+        self.assert_replaced(before, folders, MACHINES[1])
+        self.assertIn("replaced already", self.run_command(*words))
+
+        words = "replace", MACHINES[2], MACHINES[3], "-o", self.site.dir
+        self.run_command(*words, "--no-wait", code=INCOMPLETE)
+        folders = [self.site.dir / f"replace-{MACHINES[2]}" / name for name in ("s5", "s6")]
+        self.start(*folders)
+        self.run_command("pause")
+        self.assertIn("repeat this command", self.run_command(*words, code=INCOMPLETE))
+        self.assertEqual(len(self.keys("s5")), 2)
+        self.run_command("resume")
+        self.run_command(*words)
+        self.lose(*self.folders(5, 6))
+        self.assert_replaced(before, folders, MACHINES[3])
+
+    @harness.slow
+    def test_the_host_of_one_disk_is_replaced_on_its_ports(self):
+        self.begin()
+        before = self.listed_hosts()
+        self.lose(*self.folders(3))
+        words = "replace", "s3", "-o", self.setup
+        command = self.begin_waiting(*words)
+        folder = self.setup / "replace-s3/s3"
+        self.assertEqual(*(re.findall("(?m)^(?:data|storage|limits) .*", (path / "aregd.conf").read_text())
+                           for path in (folder, self.setup / "s3")))
+        self.start(folder)
+        must(harness.finish(command, SECONDS_MAX))
+        self.assert_replaced(before, [folder], MACHINES[1])
+        self.lose(folder)
+        self.assertIn("an earlier replacement", self.run_command(*words, code=CONFLICT))
+
+    def test_a_host_of_an_open_cluster_without_a_map_is_replaced(self):
+        cluster = self.enterContext(harness.Cluster(hosts=3, code="repl:3", secure=False))
+        must(cluster.areg("put", "key", "value"))
+        cluster.kill("s2")
+        self.site = cluster
+        self.run_command("replace", "s7", "-o", cluster.dir, code=3)
+        command = self.begin_waiting("replace", "s2", f"127.0.0.1:{harness.free_port()}", "--metrics", "none", "-o",
+                                     cluster.dir)
+        self.start(cluster.dir / "replace-s2/s2")
+        must(harness.finish(command, SECONDS_MAX))
+        self.await_health()
+        cluster.kill("s1")
+        self.assertEqual(must(cluster.areg("get", "key")).stdout, b"value")
+
+
+class Rotate(Site):
+    def install(self, name):
+        """The newest file of the host."""
+        file = max(self.site.dir.glob(f"{name}-*.secret"), key=lambda path: path.stat().st_mtime_ns)
+        shutil.copyfile(file, self.setup / name / "host.secret")
+        self.hosts[self.setup / name].send_signal(signal.SIGHUP)
+        return self.key_in(file)
+
+    def test_all_keys_are_rotated_and_nobody_is_locked_out(self):
+        self.begin(disk_count=1)
+        first_seeds = must(self.site.reconfig("seeds")).stdout.decode().strip()
+        output = "-o", self.site.dir
+        for _ in range(2):
+            printed = self.run_command("rotate", "s1", *output, "--no-wait", code=INCOMPLETE)
+            self.assertRegex(printed, r"root@10.0.0.1:/etc/areg/s1/host.secret\n.* systemctl reload aregd@s1\n")
+            self.assertEqual(len(self.keys("s1")), 2)
+        for name in ("s1", "s2", "s3"):
+            if name == "s3":
+                old = "--seeds", first_seeds, "--config", self.site.seeds
+                self.assertIn("locked out", self.run_command("rotate", name, *output, *old, code=REFUSED))
+            command = self.begin_waiting("rotate", name, *output)
+            key = self.install(name)
+            must(harness.finish(command, SECONDS_MAX))
+            self.assertEqual(self.keys(name), [key])
+            self.assert_values()
+
+        self.run_command("rotate", "admin", *output)
+        self.run_command("rotate", "admin", *output)
+        self.assertIn("using the old key", self.run_command("rotate", "admin", "--finish", code=REFUSED))
+        (file,) = self.site.dir.glob("admin-*.secret")
+        shutil.copyfile(file, self.setup / "admin/admin.secret")
+        for _ in range(2):
+            self.run_command("rotate", "admin", "--finish")
+            self.assertEqual(self.keys("admin"), [self.key_in(file)])
+
+        self.run_command("allow", "add", "web", "1" * 64, "--role", "read", "--prefix", "app/")
+        self.run_command("rotate", "web", *output)
+        self.run_command("rotate", "web", "--finish")
+        self.assertRegex(self.run_command("allow", "list"), r"web +read +(?!1{64})\w{64} +.*app/")
+        self.run_command("rotate", "nobody", code=3)
+        self.lose(*self.folders(3))
+        self.assertIn("s3 does not answer", self.run_command("rotate", "s1", *output, code=4))
+
+
+if __name__ == "__main__":
+    enter_network(MACHINES)
+    harness.main()
