@@ -203,14 +203,20 @@ static bool is_outage(const struct cluster_view *view, char why[REBUILD_WHY_BYTE
     return true;
 }
 
-/* A member other than `id` that does not serve the configuration; NULL: there is none. */
+/*
+ * A member other than `id` that does not serve the configuration; NULL: there is none. One whose new disk the map has
+ * taken already does not count, since the change that fills it may be waiting for `id`.
+ */
 static const struct member *find_absent(const struct cluster_view *view, const struct config *config,
                                         const struct host_id *id)
 {
     for (unsigned i = 0; i < config->member_count; i++) {
         const struct member *member = &config->members[i];
-        if (!host_id_equal(&member->id, id) &&
-            member_state(config, i, hosts_find(view->hosts, view->host_count, &member->id)) != MEMBER_UP)
+        const enum member_state state = member_state(config, i, hosts_find(view->hosts, view->host_count, &member->id));
+        const int position = map_host_index(view->shards.map, &member->id);
+        const bool is_renewed =
+            state == MEMBER_SILENT && position >= 0 && state_at(view, (unsigned)position) == MEMBER_UP;
+        if (!host_id_equal(&member->id, id) && state != MEMBER_UP && !is_renewed)
             return member;
     }
     return NULL;

@@ -471,6 +471,9 @@ static void an_empty_host_waits_for_the_other_members_of_its_shards_only(void **
     near->status.is_waiting = true;
     expect_empty(digit, "shares a shard with it", "");
     near->status.is_waiting = false;
+    bench.shards[empty].current.members[2].incarnation++; /* The map has a later disk of it. */
+    expect_empty(digit, "", letter);
+    bench.shards[empty].current.members[2].incarnation--;
     far->is_up = false;
     expect_empty(digit, "", letter);
     bench.shards[empty].has_pending = true;
