@@ -226,6 +226,8 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
     if (config->config.index > config->sequence->base) /* After sequence_rewind(), disks are seen in any order. */
         config->sequence->base = config->config.index;
     sim->report->reconfigurations.finalized++;
+    sim->report->machines.without_member +=
+        voters_count(config->joined) < config->config.member_count && config->config.index > 0;
     sim->report->decided.compacted_runs |= strcmp(config->config.author, COMPACTION_AUTHOR) == 0;
     if (host->finalizer != PROCESS_NONE &&
         strcmp(reconfigurer_author(sim, host->finalizer, host->finalizer_life, author), config->config.author) != 0)
