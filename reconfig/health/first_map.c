@@ -152,13 +152,20 @@ struct map *first_map_draft(const struct map *forecast)
 /* ---------------------------------------------------------------- a founding by the hosts */
 
 /*
- * The spreading renews shard 0, as does any edit that changes its members. So the map itself shows that the spreading
- * is done, also if a command has founded the map, or if the host has died between its two steps.
+ * Any edit that moves a slot wants a successor of c0. So the map itself shows that the spreading is done, also if a
+ * command has founded the map, or if the host has died between its two steps.
  */
+static bool wants_change(const struct map *map)
+{
+    for (uint32_t shard = 0; shard_is_genesis(shard) && map_shard(map, shard); shard++)
+        if (map_shard(map, shard)->index_min > 0)
+            return true;
+    return false;
+}
+
 bool first_map_is_duty_of(const struct map *map, const struct host_id *id)
 {
-    const struct map_shard *first = map_shard(map, 0);
-    return (!first || first->index_min == 0) && host_id_equal(&map->hosts[0].id, id);
+    return host_id_equal(&map->hosts[0].id, id) && !wants_change(map);
 }
 
 /* A map that is founded without a host would lack its capacity, and would give it no copy. */
@@ -235,7 +242,8 @@ static bool make_spreading(const struct cluster_view *view, uint32_t rebuild_aft
     for (const struct map_pool *pool = base->pools; shard_is_genesis(pool->pool.shard_first); pool++)
         if (!map_edit_set_hosts(edit, pool->pool.name, NULL, 0))
             return false;
-    map_edit_renew(edit, &shards_find(&view->shards, 0)->current);
+    if (base->pools[0].is_on_all) /* No slot may have to move. */
+        map_edit_renew(edit, &shards_find(&view->shards, 0)->current);
     return map_edit_finish(edit);
 }
 
@@ -259,12 +267,11 @@ bool first_map_step(struct inquiry *inquiry, uint32_t rebuild_after_s, char news
     struct cluster_view view;
     news[0] = 0;
     const bool has_view = view_take(inquiry, VIEW_ALL_LIST, &view) == AREG_OK;
-    const struct map_shard *first = has_view ? map_shard(view.shards.map, 0) : NULL;
-    const bool is_over = has_view && ((first && first->index_min > 0) || has_changed_shard(&view.shards));
+    const bool is_over = has_view && (wants_change(view.shards.map) || has_changed_shard(&view.shards));
     if (has_view && !is_over) {
         hosts_take_facts(view.hosts, view.host_count);
         const bool is_ready = !is_waiting(&view, news);
-        if (is_ready && first)
+        if (is_ready && map_is_founded(view.shards.map))
             spread(inquiry, &view, rebuild_after_s, news);
         else if (is_ready)
             found(inquiry, &view, news);

@@ -390,8 +390,32 @@ static void end_first_start(struct host_program *program)
     program->first_start = NULL;
 }
 
+static bool keeps_data(struct host *host)
+{
+    struct config_snapshot *configs = host_is_fenced(host) ? NULL : host_configs(host);
+    bool has_data = false;
+    for (unsigned i = 0; configs && i < configs->joined_count; i++)
+        has_data |= configs->joined[i].next != LINK_FINALIZED || configs->joined[i].awaits_release;
+    config_snapshot_unref(configs);
+    return has_data;
+}
+
+/*
+ * A host that writes stops at the first error of a pulled disk. One that is removed or fenced writes nothing, and would
+ * never start on the new disk.
+ */
+static bool has_lost_disk(struct host_program *program)
+{
+    if (!program->settings.mount || keeps_data(&program->host) || !mount_lacks_data(program->settings.data))
+        return false;
+    log_write(&program->log, LOG_ERROR,
+              "%s is gone, and this host serves no data, so it exits. Start it when a disk is mounted on %s",
+              program->settings.data, program->settings.mount);
+    return true;
+}
+
 /** Say when the host is ready, and handle signals until one stops it. */
-static void await_signals(struct host_program *program, const sigset_t *awaited)
+static enum exit_code await_signals(struct host_program *program, const sigset_t *awaited)
 {
     const struct timespec poll_time = {.tv_nsec = 2000000};
     const uint64_t listening_ns = clock_now_ns();
@@ -409,6 +433,8 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
         }
         heap_trim_if_idle(&program->heap);
         const int number = sigtimedwait(awaited, NULL, has_said ? &watch_time : &poll_time);
+        if (number < 0 && has_said && has_lost_disk(program))
+            return EXIT_CODE_ERROR;
         if (number < 0)
             continue;
         if (number == SIGHUP) {
@@ -422,7 +448,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
         } else {
             log_write(&program->log, LOG_INFO, "%s: finishing the accepted requests",
                       number == SIGTERM ? "terminated" : "interrupted");
-            return;
+            return EXIT_CODE_OK;
         }
     }
 }
@@ -498,7 +524,7 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
             "this host cannot judge the cluster, for its metrics and for automatic rebuilds: out of memory, threads "
             "or descriptors. Raise these limits, and restart the host");
     exporter_attach(program->exporter, &program->host, program->service, monitor);
-    await_signals(program, awaited);
+    const enum exit_code code = await_signals(program, awaited);
     end_first_start(program);
     relaunch_forbid();
     say_stopping(program);
@@ -506,7 +532,7 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
     service_stop(program->service);
     host_close(&program->host);
     log_write(&program->log, LOG_INFO, "stopped");
-    return EXIT_CODE_OK;
+    return code;
 }
 
 static enum exit_code open_exporter(struct host_program *program)

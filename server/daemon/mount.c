@@ -43,3 +43,9 @@ enum areg_error mount_check(const char *point, const char *data, char why[WHY_TE
                         data, point);
     return AREG_OK;
 }
+
+bool mount_lacks_data(const char *data)
+{
+    struct stat status;
+    return stat(data, &status) != 0 && (errno == ENOENT || errno == EIO);
+}

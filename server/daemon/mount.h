@@ -9,5 +9,7 @@
  * AREG_EIO, or AREG_EINVAL if the two settings contradict each other.
  */
 enum areg_error mount_check(const char *point, const char *data, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** Whether the data directory is missing at its path, as after its disk was unmounted or changed. */
+bool mount_lacks_data(const char *data);
 
 #endif

@@ -8,6 +8,7 @@ import contextlib
 import os
 import pathlib
 import subprocess
+from collections.abc import Sequence
 
 import debian
 import harness
@@ -51,21 +52,41 @@ def children(pid: int) -> list[int]:
 
 
 class Machine:
-    """Boots `system`, and runs until `stack` is closed."""
+    """Boots `system`, and runs until `stack` is closed. It sees the block devices `devices`."""
 
-    def __init__(self, stack: contextlib.ExitStack, system: debian.Debian, network: str, address: str) -> None:
+    def __init__(self, stack: contextlib.ExitStack, system: debian.Debian, network: str, address: str,
+                 devices: Sequence[str] = ()) -> None:
         self.root, self.name, self.address = system.root, system.root.name, address
+        self.network, self.devices = network, devices
+        self.power = stack.enter_context(contextlib.ExitStack())
+        self.boot()
+
+    def boot(self) -> None:
         # systemd-nspawn sees only its own cgroup, and a /run of its own.
         boot = ('mount -t cgroup2 none /sys/fs/cgroup && mount -t tmpfs none /run && exec systemd-nspawn --quiet '
-                '--boot --register=no --keep-unit --link-journal=no --console=passive --network-bridge=br0 -D "$0"')
-        self.container = start(stack, [
-            "sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(make_cgroup(stack, self.name)),
-            "nsenter", f"--net={network}", *debian.PRIVATE, "--cgroup", "sh", "-c", boot, str(self.root)])
+                '--boot --register=no --keep-unit --link-journal=no --console=passive --network-bridge=br0 -D "$0" "$@"')
+        links = ["nsenter", f"--net={self.network}", "ip", "link"]
+        harness.wait_until(lambda: f"vb-{self.name}@".encode() not in harness.run(links).stdout, 120,
+                           f"the last boot of {self.name} has left the network")
+        self.container = start(self.power, [
+            "sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(make_cgroup(self.power, self.name)),
+            "nsenter", f"--net={self.network}", *debian.PRIVATE, "--cgroup", "sh", "-c", boot, str(self.root),
+            *(f"--bind={device}" for device in self.devices)])
         self.pid = 0
         harness.wait_until(self.find_systemd, 120, f"{self.name} boots")
         debian.must(["nsenter", "--net", "-t", str(self.pid), "sh", "-c",
-                     f"ip address add {address}/24 dev host0 && ip link set host0 up"])
+                     f"ip address add {self.address}/24 dev host0 && ip link set host0 up"])
         self.run("systemctl is-system-running --wait")
+
+    def lose(self) -> None:
+        """All its processes die, and its peers get no sign of that."""
+        debian.must(["nsenter", "--net", "-t", str(self.pid), "ip", "link", "delete", "host0"])
+        self.power.close()
+
+    def shut_down(self) -> None:
+        self.run("systemctl poweroff")
+        self.container.wait(300)
+        self.power.close()
 
     def find_systemd(self) -> bool:
         if self.container.poll() is not None:

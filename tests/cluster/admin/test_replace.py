@@ -120,6 +120,17 @@ class Disks(Site):
         further = json.loads(self.run_command("init-host", "--disks", "/srv/c", MACHINES[0], "-o", self.setup, "--json"))
         self.assertEqual((further["id"], further["address"]), ("s9", f"tcp://{MACHINES[0]}:7602"))
 
+    def test_a_host_exits_when_its_disk_is_gone_and_its_slots_have_moved(self):
+        self.begin()
+        host = self.hosts[self.setup / "s2"]
+        must(harness.run(["nsenter", "--mount", "-t", str(host.pid), "umount", "--lazy", str(self.disks[1])]))
+        harness.wait_until(lambda: b"files lost" in self.site.reconfig("status").stdout, SECONDS_MAX, "s2 notices it")
+        self.assertIsNone(host.poll())
+        self.run_command("host", "remove", "s2")
+        self.assertIn(b"serves no data, so it exits", harness.finish(host, SECONDS_MAX).stderr)
+        self.assertEqual(host.returncode, 1)
+        self.assert_values()
+
     @harness.slow
     def test_the_hosts_spread_the_pool_also_if_a_command_has_founded_the_map(self):
         self.init("--auto-rebuild", "1h")
@@ -199,6 +210,22 @@ class Replace(Site):
         self.assert_replaced(before, [folder], MACHINES[1])
         self.lose(folder)
         self.assertIn("an earlier replacement", self.run_command(*words, code=CONFLICT))
+
+    @harness.slow
+    def test_a_new_machine_may_get_the_disks_of_the_old_one_with_their_data(self):
+        self.run_command("init", "--shards", 2, "--metrics", "none", "--auto-rebuild", "1h", "-o", self.setup,
+                         *(f"127.0.0.1:{harness.free_port()}" for _ in range(3)))
+        self.start(*self.folders(1, 2, 3))
+        self.await_spreading(3)
+        before = self.listed_hosts()
+        for name, address in ("s2", []), ("s3", [f"127.0.0.1:{harness.free_port()}"]):
+            self.lose(self.setup / name)
+            command = self.begin_waiting("replace", name, *address, "-o", self.setup)
+            folder = self.setup / f"replace-{name}" / name
+            (self.setup / name / "data").rename(folder / "data")
+            self.start(folder)
+            must(harness.finish(command, SECONDS_MAX))
+            self.assert_replaced(before, [folder], "127.0.0.1")
 
     def test_a_host_of_an_open_cluster_without_a_map_is_replaced(self):
         cluster = self.enterContext(harness.Cluster(hosts=3, code="repl:3", secure=False))
