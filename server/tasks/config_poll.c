@@ -199,27 +199,29 @@ static void hear(struct task *task, struct slice descriptor)
     shard->noted_load = poll->load_count;
 }
 
-static bool has_joined(const struct config_snapshot *configs, struct config_id id)
+/* Whether the configuration names this directory, which has not joined it. */
+static bool has_missed_join(const struct task *task, struct slice descriptor, struct config *config)
 {
+    const struct config_snapshot *configs = ((const struct config_poll *)task)->configs;
+    const struct registration *self = &task->host->self;
+    const int own = config_decode(descriptor, config) == AREG_OK ? config_member_index(config, &self->host) : -1;
+    if (own < 0 || config->members[own].incarnation != self->incarnation)
+        return false;
     for (uint32_t i = 0; i < configs->joined_count; i++)
-        if (config_id_equal(configs->joined[i].id, id))
-            return true;
-    return false;
+        if (config_id_equal(configs->joined[i].id, config->id))
+            return false;
+    return true;
 }
 
-/* A member that has missed the join catches up when it stores the successor. The next poll repeats a lost note. */
+/* The host joins late when it stores the successor. The next poll repeats a lost note. */
 static void hear_pending(struct task *task, struct slice descriptor)
 {
     struct config pending;
-    const int own =
-        config_decode(descriptor, &pending) == AREG_OK ? config_member_index(&pending, &task->host->self.host) : -1;
-    if (own < 0 || pending.members[own].incarnation != task->host->self.incarnation ||
-        has_joined(((struct config_poll *)task)->configs, pending.id))
-        return;
-    (void)task_note(task, &(struct request){.kind = MESSAGE_WRITE_CONFIG,
-                                            .shard = pending.shard,
-                                            .config = pending.parent,
-                                            .descriptor = descriptor});
+    if (has_missed_join(task, descriptor, &pending))
+        (void)task_note(task, &(struct request){.kind = MESSAGE_WRITE_CONFIG,
+                                                .shard = pending.shard,
+                                                .config = pending.parent,
+                                                .descriptor = descriptor});
 }
 
 void config_poll_hear(struct task *other, const struct client_done *done)
@@ -236,9 +238,10 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         entry++;
     ((struct shard_poll *)entry->slot)->id = 0;
     place_list_give(&((struct config_poll *)task)->running, entry->shard);
-    if (done->error != AREG_OK)
-        return;
-    hear(task, done->current);
+    /* A configuration may lack a quorum until this host has joined it. */
+    struct config current;
+    if (done->error == AREG_OK || has_missed_join(task, done->current, &current))
+        hear(task, done->current);
     hear_pending(task, done->pending);
 }
 

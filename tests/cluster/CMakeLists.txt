@@ -80,6 +80,7 @@ cluster_test(restore suite NO_SANITIZER SECURE never)
 
 # changes/
 cluster_test(auto_rebuild smoke NO_SANITIZER)
+cluster_test(degraded_rebuild suite NO_SANITIZER)
 cluster_test(failed_disks suite NO_SANITIZER)
 cluster_test(floors suite NO_SANITIZER)
 cluster_test(growth smoke BUSY NO_SANITIZER)
@@ -229,6 +230,7 @@ cluster_more(packages long ALONE)
 cluster_test(recorded_json suite NO_SANITIZER SECURE never)
 cluster_test(upgrade suite NO_SANITIZER SECURE never)
 cluster_more(upgrade long ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(upgrade_machines long ALONE)
 foreach(release 001 010 020)
     cluster_script(cluster.upgrade_from_${release}.long upgrade_older long ALONE NO_SANITIZER CASE From${release}
                    ENVIRONMENT AREG_TEST_SLOW=1)

@@ -83,13 +83,37 @@ class DegradedRebuild(unittest.TestCase):
             (cluster.dir / "real").rename(cluster.dir / "s1")
             cluster.start_hosts("s1")
 
-    def test_a_member_that_is_down_joins_later(self) -> None:
+    def a_member_is_full(self) -> None:
+        with contextlib.ExitStack() as stack:
+            cluster = stack.enter_context(harness.Clients("degraded-full"))
+            cluster.ids = [f"s{number}" for number in range(1, 6)]
+            addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in cluster.ids}
+            settings = cluster.dir / "quota.conf"
+            settings.write_text("")
+            flags = ("--sync", "none", "-c", str(settings))
+            hosts = harness.start_genesis(stack, cluster, addresses, *flags, code="ec:3+2")
+            for key, value in VALUES.items():
+                must(cluster.areg("put", key, stdin=value))
+            hosts["s1"].set_quota(settings, "64 KiB")
+            harness.wait_until(lambda: b"full: s1" in cluster.reconfig("status").stdout, 30, "s1 is full")
+            settings.write_text("")
+            hosts["s5"].kill()
+            shutil.rmtree(cluster.dir / "s5")
+            hosts["s5"].start()
+            harness.wait_until(lambda: b"data is gone" in cluster.reconfig("status").stdout, 60, "s5 is noticed")
+            self.assertIn(b"finalized: ", cluster.reconfig("apply", "replace", "s5", "s5").stdout)
+            hosts["s2"].kill()
+            hosts["s3"].kill()
+            self.check_values(cluster)
+
+    def test_a_quorum_with_the_data_is_enough(self) -> None:
         """The clusters mostly wait, so they run side by side."""
         stories = (
             self.without_a_map,
             self.with_a_map_and_a_member_that_hangs,
             self.a_dead_host_is_removed,
             self.an_old_copy_does_not_join,
+            self.a_member_is_full,
         )
         with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
             for story, future in [(story, pool.submit(story)) for story in stories]:
