@@ -418,9 +418,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         break;
     case MESSAGE_READ_CONFIG:
         reply->config = (struct config_reply){.is_restored = random_bool(source)};
-        reply->config.incarnation_count = random_bool(source) ? (uint8_t)random_below(source, MEMBER_COUNT_MAX + 1) : 0;
+        reply->config.incarnation_count = (uint8_t)random_number(source, MEMBER_COUNT_MAX);
         for (unsigned i = 0; i < reply->config.incarnation_count; i++)
-            reply->config.incarnations[i] = random_next(source);
+            reply->config.incarnations[i] = random_number(source, UINT64_MAX);
         break;
     case MESSAGE_STATUS:
         reply->payload = random_payload(source, STATUS_BYTES_MAX, payload_bytes_max);
@@ -720,7 +720,10 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
     } else if (expected->kind == MESSAGE_JOIN || expected->kind == MESSAGE_FINALIZE) {
         assert_true(actual->run == expected->run);
     } else if (expected->kind == MESSAGE_READ_CONFIG) {
-        assert_int_equal(actual->is_restored, expected->is_restored);
+        assert_int_equal(actual->config.is_restored, expected->config.is_restored);
+        assert_int_equal(actual->config.incarnation_count, expected->config.incarnation_count);
+        assert_memory_equal(actual->config.incarnations, expected->config.incarnations,
+                            expected->config.incarnation_count * sizeof expected->config.incarnations[0]);
     } else if (expected->kind == MESSAGE_ADOPT) {
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);
         assert_int_equal(actual->adopt.handoffs.bits, expected->adopt.handoffs.bits);
