@@ -21,7 +21,7 @@ bool backup_read_settings(struct backup *backup, struct cluster_settings *settin
         return false;
     __attribute__((cleanup(drop_map))) struct map *map =
         backup->map ? port_map(backup->port) : port_await_map(backup->port, port_now_ns(backup->port) + timeout_ns);
-    const struct settings_register from = {backup->port, map, timeout_ns};
+    const struct settings_register from = {backup->port, map, .timeout_ns = timeout_ns};
     const bool has_register = backup->map && !shard_table_find(&backup->missing, MAP_SHARD);
     enum areg_error error = has_register ? settings_register_read(&from, settings) : AREG_EUNAVAIL;
     if (error == AREG_EUNAVAIL)

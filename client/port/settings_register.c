@@ -1,6 +1,7 @@
 #include "client/port/settings_register.h"
 
 #include "client/port/direct.h"
+#include "core/cluster/removed_hosts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -96,7 +97,7 @@ static enum areg_error ask_hosts(const struct settings_register *place, const st
                                  enum direct_wait wait, struct direct *direct)
 {
     for (unsigned i = 0; i < place->map->host_count; i++) {
-        direct_add_host(direct, place->map->hosts[i].address, wait);
+        direct_add_host(direct, place->map->hosts[i].address, host_set_has(&place->silent, i) ? DIRECT_NEVER : wait);
         direct_add(direct, i, request, NULL);
     }
     const enum areg_error error = direct_run(direct, port_now_ns(place->port) + place->timeout_ns);
@@ -184,8 +185,9 @@ static enum areg_error drop_orphans(const struct cluster_settings *base, const s
         return AREG_OK;
     next->map_serial = map->serial;
     for (size_t offset = 0; !error && cluster_settings_next(base, &offset, &field);) {
+        const bool is_obsolete = settings_field_is_obsolete(base, &field, map);
         field.value[0] = 0;
-        error = settings_field_is_orphan(&field, map) ? cluster_settings_put(next, &field) : AREG_OK;
+        error = is_obsolete ? cluster_settings_put(next, &field) : AREG_OK;
     }
     return error;
 }
@@ -208,7 +210,7 @@ static enum areg_error try_edit(const struct settings_register *to, const struct
     next.cluster = to->map->cluster;
     next.base_serial = base.serial;
     next.serial = base.serial + 1 + (edit->leaps ? FORCED_SERIAL_LEAP : 0);
-    next.time_ns = port_wall_ns(to->port);
+    next.time_ns = edit->time_ns ? edit->time_ns : port_wall_ns(to->port);
     memcpy(next.author, edit->author, sizeof next.author);
     snprintf(next.reason, sizeof next.reason, "%s", edit->reason ? edit->reason : "");
     if (base.serial > 0)

@@ -11,8 +11,9 @@ enum { SETTINGS_EARLIER_COUNT = 128 };
 /** The way to the register. All is borrowed. */
 struct settings_register {
     struct port *port;
-    const struct map *map; /* names the hosts. With map 0, nothing is set, and nothing can be edited */
-    uint64_t timeout_ns;   /* for each step */
+    const struct map *map;  /* names the hosts. With map 0, nothing is set, and nothing can be edited */
+    uint64_t timeout_ns;    /* for each step */
+    struct host_set silent; /* these hosts are asked, but not awaited */
 };
 
 /* Any key may read. Call cluster_settings_fini() in any case. Errors are those of a get, and AREG_EVERSION. */
@@ -34,6 +35,7 @@ struct settings_edit {
     bool leaps; /* in a forced rescue: pass the serial numbers of hosts that are off */
     char author[HOST_ID_BYTES_MAX + 1];
     const char *reason; /* may be NULL */
+    uint64_t time_ns;   /* that of the map's edit which belongs to it; 0: now */
 };
 
 /**

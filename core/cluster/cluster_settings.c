@@ -145,16 +145,29 @@ void cluster_settings_fini(struct cluster_settings *settings)
 
 /* ---------------------------------------------------------------- reading and editing */
 
+#define SETTINGS_FIELD_ROW(id, scope, name) [id] = {scope, name},
+static const struct {
+    uint8_t scope;
+    char name[SETTINGS_NAME_BYTES_MAX + 1];
+} ROWS[] = {SETTINGS_FIELDS(SETTINGS_FIELD_ROW)};
+
 struct settings_field settings_field_of(enum settings_field_id id)
 {
-#define SETTINGS_FIELD_ROW(id, scope, name) [id] = {scope, name},
-    static const struct {
-        uint8_t scope;
-        char name[SETTINGS_NAME_BYTES_MAX + 1];
-    } rows[] = {SETTINGS_FIELDS(SETTINGS_FIELD_ROW)};
-    struct settings_field field = {.scope = rows[id].scope};
-    memcpy(field.name, rows[id].name, sizeof field.name);
+    struct settings_field field = {.scope = ROWS[id].scope};
+    memcpy(field.name, ROWS[id].name, sizeof field.name);
     return field;
+}
+
+bool settings_field_is(const struct settings_field *field, enum settings_field_id id)
+{
+    return field->scope == ROWS[id].scope && strcmp(field->name, ROWS[id].name) == 0;
+}
+
+struct settings_owner settings_owner_of_host(const struct host_id *id)
+{
+    struct settings_owner owner = {0};
+    snprintf(owner.name, sizeof owner.name, "%s", id->text);
+    return owner;
 }
 
 struct settings_owner settings_owner_of_pool(const struct pool *pool)
@@ -168,7 +181,7 @@ struct settings_field cluster_settings_get(const struct cluster_settings *settin
                                            const struct settings_owner *owner)
 {
     struct settings_field wanted = settings_field_of(id);
-    CHECK((owner != NULL) == (wanted.scope >= SCOPE_POOL));
+    CHECK((owner != NULL) == (wanted.scope >= SCOPE_POOL || id == FIELD_REMOVED_HOST));
     if (owner)
         wanted.owner = *owner;
     struct settings_field field;

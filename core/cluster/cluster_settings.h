@@ -11,7 +11,13 @@
 #define SETTINGS_FIELDS(ROW)                                                                                           \
     /* The id of the last export file of a restore that has begun, and of one that is complete. */                     \
     ROW(FIELD_RESTORE_OPEN, SCOPE_STATE, "restore.open")                                                               \
-    ROW(FIELD_RESTORE_DONE, SCOPE_STATE, "restore.done")
+    ROW(FIELD_RESTORE_DONE, SCOPE_STATE, "restore.done")                                                               \
+    /* Its owner is a host: see removed_hosts.h. */                                                                    \
+    ROW(FIELD_REMOVED_HOST, SCOPE_STATE, "removed")                                                                    \
+    /* See domains.h. */                                                                                               \
+    ROW(FIELD_MACHINE, SCOPE_HOST, "machine")                                                                          \
+    /* Seconds: see rebuild_machine_after_s(). */                                                                      \
+    ROW(FIELD_REBUILD_MACHINE_S, SCOPE_CLUSTER, "auto_rebuild.machine_after_s")
 
 #define SETTINGS_FIELD_ID(id, scope, name) id,
 enum settings_field_id { SETTINGS_FIELDS(SETTINGS_FIELD_ID) };
@@ -65,7 +71,9 @@ void cluster_settings_fini(struct cluster_settings *settings);
 
 /** The field without an owner or a value. */
 struct settings_field settings_field_of(enum settings_field_id id);
+bool settings_field_is(const struct settings_field *field, enum settings_field_id id);
 struct settings_owner settings_owner_of_pool(const struct pool *pool);
+struct settings_owner settings_owner_of_host(const struct host_id *id);
 /** The field with its present value. `owner` is NULL unless the field is of a pool or host. */
 struct settings_field cluster_settings_get(const struct cluster_settings *settings, enum settings_field_id id,
                                            const struct settings_owner *owner);

@@ -7,13 +7,100 @@
 #include <stdio.h>
 #include <string.h>
 
+/* ---------------------------------------------------------------- the names of machines */
+
+static void take_name(char name[MACHINE_NAME_BYTES_MAX + 1], const struct settings_field *field)
+{
+    const bool is_valid = name_is_valid(field->value, MACHINE_NAME_BYTES_MAX);
+    snprintf(name, MACHINE_NAME_BYTES_MAX + 1, "%.*s", is_valid ? MACHINE_NAME_BYTES_MAX : 0, field->value);
+}
+
+void host_name_machine(struct map_host *host, const struct cluster_settings *settings)
+{
+    const struct settings_owner owner = settings_owner_of_host(&host->id);
+    const struct settings_field field = cluster_settings_get(settings, FIELD_MACHINE, &owner);
+    take_name(host->machine, &field);
+}
+
+struct machine_names {
+    char at[HOST_COUNT_MAX][MACHINE_NAME_BYTES_MAX + 1]; /* by position in the map */
+};
+
+static void read_names(const struct map *map, const struct cluster_settings *settings, struct machine_names *names)
+{
+    struct settings_field field;
+    struct host_id id;
+    *names = (struct machine_names){0};
+    for (size_t offset = 0; cluster_settings_next(settings, &offset, &field);)
+        if (settings_field_is(&field, FIELD_MACHINE) && host_id_parse(field.owner.name, &id) &&
+            map_host_index(map, &id) >= 0)
+            take_name(names->at[map_host_index(map, &id)], &field);
+}
+
+void map_name_machines(struct map *map, const struct cluster_settings *settings)
+{
+    struct machine_names names;
+    read_names(map, settings, &names);
+    for (unsigned i = 0; i < map->host_count; i++)
+        memcpy(map->hosts[i].machine, names.at[i], sizeof names.at[i]);
+}
+
+struct map *map_with_machines(struct map *map, const struct cluster_settings *settings)
+{
+    struct machine_names names;
+    bool has_names = true;
+    read_names(map, settings, &names);
+    for (unsigned i = 0; i < map->host_count; i++)
+        has_names &= strcmp(map->hosts[i].machine, names.at[i]) == 0;
+    if (has_names)
+        return map_ref(map);
+    struct map *named = map_copy(map);
+    if (named) {
+        map_name_machines(named, settings);
+        named->encoded = slice_ref(map->encoded);
+    }
+    return named;
+}
+
+const char *host_machine(const struct map_host *host, char machine[ADDRESS_BYTES_MAX + 1])
+{
+    return host->machine[0] ? memcpy(machine, host->machine, sizeof host->machine)
+                            : address_machine(host->address, machine);
+}
+
+const char *map_machine_of(const struct map *map, const struct host_id *id, const char *address,
+                           char machine[ADDRESS_BYTES_MAX + 1])
+{
+    const int position = map ? map_host_index(map, id) : -1;
+    return position >= 0 && map->hosts[position].machine[0] ? host_machine(&map->hosts[position], machine)
+                                                            : address_machine(address, machine);
+}
+
+void host_take_rack_of_machine(struct map_host *host, const struct map *map)
+{
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    const struct map_host *mate = NULL;
+    if (!host_machine(host, machines[0])[0])
+        return;
+    for (const struct map_host *other = map->hosts; other < map->hosts + map->host_count; other++) {
+        if (!other->rack[0] || strcmp(host_machine(other, machines[1]), machines[0]) != 0)
+            continue;
+        if (!mate || strcmp(other->rack, host->rack) == 0)
+            mate = other;
+    }
+    if (mate)
+        memcpy(host->rack, mate->rack, sizeof host->rack);
+}
+
+/* ---------------------------------------------------------------- domains */
+
 struct domains domains_of(const struct map *map, enum domain_kind kind)
 {
     struct domains domains = {0};
     char machines[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     for (unsigned i = 0; i < map->host_count; i++) {
         const char *rack = map->hosts[i].rack;
-        const char *machine = address_machine(map->hosts[i].address, machines[i]);
+        const char *machine = host_machine(&map->hosts[i], machines[i]);
         unsigned first = 0;
         for (; first < i; first++) {
             const bool is_in_rack = strcmp(map->hosts[first].rack, rack) == 0;
@@ -70,7 +157,7 @@ const char *domains_fatal_machine(const struct map *map, const struct map_pool *
                                   char machine[ADDRESS_BYTES_MAX + 1])
 {
     const struct map_host *host = find_fatal(map, DOMAIN_MACHINE, pool).example;
-    return host ? address_machine(host->address, machine) : NULL;
+    return host ? host_machine(host, machine) : NULL;
 }
 
 bool domains_become_fatal(const struct map *before, const struct map *after, const struct map_pool *pool,
@@ -89,7 +176,7 @@ bool domains_become_fatal(const struct map *before, const struct map *after, con
         const struct map_host *host = &after->hosts[first];
         snprintf(why, DOMAINS_WHY_BYTES, "pool %s would stop tolerating the loss of %s %s", pool->pool.name,
                  kind == DOMAIN_RACK ? "rack" : "machine",
-                 kind == DOMAIN_RACK ? host->rack : address_machine(host->address, machine));
+                 kind == DOMAIN_RACK ? host->rack : host_machine(host, machine));
         return true;
     }
     return false;

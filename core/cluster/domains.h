@@ -1,14 +1,31 @@
 /*
  * Failure domains: which hosts of a map fail together. A host is given by its position in the map.
+ *
+ * A host's machine is its setting `machine`, or else the name in its address. The map's encoding has no room for the
+ * setting, so whoever places slots or counts machines first puts the names into its own copy of the map.
  */
 #ifndef CORE_CLUSTER_DOMAINS_H
 #define CORE_CLUSTER_DOMAINS_H
 
-#include "core/cluster/map.h"
+#include "core/cluster/cluster_settings.h"
+
+/** Set `host->machine` to the host's setting. */
+void host_name_machine(struct map_host *host, const struct cluster_settings *settings);
+/** The same for all hosts of a map that is not sealed. */
+void map_name_machines(struct map *map, const struct cluster_settings *settings);
+/** A reference to this sealed map if it has these names already, or a sealed copy with them. NULL: out of memory. */
+struct map *map_with_machines(struct map *map, const struct cluster_settings *settings);
+/** Returns `machine`. It is "" for a host that counts as a machine of its own: see address_machine(). */
+const char *host_machine(const struct map_host *host, char machine[ADDRESS_BYTES_MAX + 1]);
+/** The same for a host at this address, which the map may lack. `map` may be NULL. */
+const char *map_machine_of(const struct map *map, const struct host_id *id, const char *address,
+                           char machine[ADDRESS_BYTES_MAX + 1]);
+/** If other hosts of its machine have a rack, the host takes it. As a rack of its own, it would crowd that machine. */
+void host_take_rack_of_machine(struct map_host *host, const struct map *map);
 
 enum domain_kind {
     DOMAIN_RACK,    /* for a host without a rack, its machine counts as one */
-    DOMAIN_MACHINE, /* see address_machine() */
+    DOMAIN_MACHINE, /* see host_machine() */
 };
 
 struct domains {

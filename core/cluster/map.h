@@ -34,13 +34,16 @@ static inline bool shard_is_genesis(uint32_t shard)
     return shard < MAP_SHARD;
 }
 
+enum { MACHINE_NAME_BYTES_MAX = 63 };
+
 struct map_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
-    char rack[HOST_ID_BYTES_MAX + 1]; /* "" if none */
-    uint32_t weight;                  /* its share of the slots, usually its capacity in GiB; 0: it gets none */
-    uint64_t incarnation;             /* 0: not known */
-    bool is_leaving;                  /* it leaves the map when no configuration names it */
+    char rack[HOST_ID_BYTES_MAX + 1];         /* "" if none */
+    uint32_t weight;                          /* its share of the slots, usually its capacity in GiB; 0: it gets none */
+    uint64_t incarnation;                     /* 0: not known */
+    bool is_leaving;                          /* it leaves the map when no configuration names it */
+    char machine[MACHINE_NAME_BYTES_MAX + 1]; /* not encoded, but taken from the settings: see domains.h */
 };
 
 /** Hosts, by their positions in the map. */

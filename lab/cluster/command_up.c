@@ -39,6 +39,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->rack_count = (unsigned)up->rack_count;
+    options->machine_count = (unsigned)up->machine_count;
     options->kind = kind_of(up);
     options->has_pools = up->has_pools;
     options->has_objects = up->has_objects || up->has_gateway;
@@ -47,6 +48,9 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->sync = up->sync ? up->sync : "batch";
     if (up->has_pools && options->shard_count == SHARD_COUNT_MAX)
         return why_fail(why, AREG_EINVAL, "with --pools, --shards can be at most %d", SHARD_COUNT_MAX - 1);
+    if (up->rack_count > 0 && up->machine_count % up->rack_count != 0)
+        return why_fail(why, AREG_EINVAL,
+                        "--machines must be a multiple of --racks, so that each machine is in one rack");
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL,
@@ -69,7 +73,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
 }
 
 /* Whether the flags may describe a different cluster than the existing one. Repeating -n and --code is fine; delta,
- * shards and racks are not in the saved state, so they cannot be compared. */
+ * shards, racks and machines are not in the saved state, so they cannot be compared. */
 static bool asks_for_another(const struct up_flags *up, const struct local_cluster *cluster)
 {
     char asked[CODE_TEXT_BYTES] = "";
@@ -79,7 +83,7 @@ static bool asks_for_another(const struct up_flags *up, const struct local_clust
         code_print(code, asked);
     return (up->host_count != UINT64_MAX && up->host_count != local_cluster_genesis_count(cluster)) ||
            (up->code && strcmp(asked, code_print(cluster->code, present)) != 0) || up->delta != UINT64_MAX ||
-           up->shard_count != UINT64_MAX || up->rack_count > 0;
+           up->shard_count != UINT64_MAX || up->rack_count > 0 || up->machine_count > 0;
 }
 
 /* ---------------------------------------------------------------- starting */
@@ -364,6 +368,7 @@ const struct command command_up = {
         "For a new cluster, wait until all hosts serve, and warn if that takes longer than --timeout.\n\n"
         "With more hosts than the code takes, the pools are spread over all hosts by areg-reconfig, unless --spare\n"
         "is given. A cluster that is to grow later needs --shards 64.\n\n"
+        "With --machines, the hosts get these names as by areg-reconfig host set --machine, which founds the map.\n\n"
         "The pool is plain, unless you give --transactional: compare-and-set, locks, queues, logs, TTLs and leases\n"
         "need that. With --pools, only the keys that begin with meta/ are in a transactional pool, \"meta\". All\n"
         "others are in the plain pool \"default\", to which --shards applies. Both pools have the same hosts and\n"
@@ -383,6 +388,7 @@ const struct command command_up = {
                 "  export AREG_SEEDS=$(areg-lab up --objects) AREG_POOL=objects\n"
                 "  eval \"$(areg-lab up --s3)\" && rclone copy docs areg:docs\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
+                "  areg-lab up -n 12 --code ec:4+2 --machines 3 --dir /tmp/servers\n"
                 "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",
     .timeout_ms = 10000,
     .run = run_up,

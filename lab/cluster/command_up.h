@@ -18,7 +18,8 @@ struct up_flags {
     bool is_secure;
     bool has_metrics;
     bool has_spares;
-    uint64_t rack_count; /* 0: not given */
+    uint64_t rack_count;    /* 0: not given */
+    uint64_t machine_count; /* 0: not given */
     uint64_t delta;
     uint64_t shard_count;
     const char *dir;
@@ -54,6 +55,10 @@ struct up_flags {
          SHARD_COUNT_MAX},                                                                                              \
         {"racks",       0, FLAG_COUNT, &(up)->rack_count, "N", "put the hosts into the racks r1, r2, ... in turn", 1,   \
          HOST_COUNT_MAX},                                                                                               \
+        {"machines", 0,                                                                                                 \
+         FLAG_COUNT, &(up)->machine_count,                                                                              \
+         "N",        "count the hosts as on the machines m1, m2, ... in turn",                                          \
+         1,          HOST_COUNT_MAX},                                                                                   \
         {"spare", 0, FLAG_SWITCH, &(up)->has_spares, NULL, "leave the hosts empty that the code does not take", 0, 0},  \
         {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},     \
         {"sync", 0, FLAG_TEXT, &(up)->sync, "MODE", "batch or none (default: batch)", 0, 0},                            \

@@ -88,7 +88,8 @@ struct local_options {
     bool has_objects;
     bool is_secure;
     bool has_metrics;
-    unsigned rack_count; /* the hosts are in r1, r2, ... in turn; 0: in none */
+    unsigned rack_count;    /* the hosts are in r1, r2, ... in turn; 0: in none */
+    unsigned machine_count; /* the same for the machines m1, m2, ... */
     unsigned delta;
     unsigned shard_count; /* of the default pool, and of the object pool */
     const char *sync;

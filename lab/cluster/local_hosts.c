@@ -252,16 +252,18 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
     return AREG_EIO;
 }
 
-/* Run areg-reconfig, which ends when it makes no progress. `words` is split in place; the third one is a pool. */
-static enum areg_error edit_pool(const struct local_cluster *cluster, const char *purpose, char *words,
-                                 int interrupt_fd, char why[LOCAL_WHY_BYTES])
+/* Run areg-reconfig, which ends when it makes no progress. `words` is split in place; the third one is a pool or host.
+ */
+static enum areg_error run_edit(const struct local_cluster *cluster, const char *purpose, char *words, int interrupt_fd,
+                                char why[LOCAL_WHY_BYTES])
 {
     char program[PATH_MAX];
     char log[LOCAL_PATH_BYTES];
     char line[300];
     if (!program_find("areg-reconfig", program))
         return why_fail(why, AREG_EINVAL, "areg-reconfig was found neither beside areg-lab nor in PATH%s",
-                        cluster->has_objects ? "" : "; add --spare");
+                        strncmp(words, "pool set", strlen("pool set")) != 0 || cluster->has_objects ? ""
+                                                                                                    : "; add --spare");
     char *where = local_cluster_where(cluster);
     if (!where)
         return why_fail(why, AREG_ENOMEM, "out of memory");
@@ -287,7 +289,7 @@ static enum areg_error edit_pool(const struct local_cluster *cluster, const char
         return AREG_OK;
     local_last_log_line(log, line, sizeof line);
     return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
-                          : why_fail(why, AREG_EIO, "cannot %s the pool %s: %s", purpose, argv[3], line);
+                          : why_fail(why, AREG_EIO, "cannot %s %s: %s", purpose, argv[3], line);
 }
 
 static enum areg_error add_object_pool(const struct local_cluster *cluster, const struct local_options *options,
@@ -300,19 +302,39 @@ static enum areg_error add_object_pool(const struct local_cluster *cluster, cons
              code_print(cluster->code, code), options->shard_count);
     for (unsigned i = 0; !spreads && cluster->host_count > cluster->code.n && i < cluster->code.n; i++)
         text_append(words, sizeof words, "%s%s", i ? "," : " --on ", cluster->hosts[i].id.text);
-    const enum areg_error error = edit_pool(cluster, "create", words, interrupt_fd, why);
+    const enum areg_error error = run_edit(cluster, "create the pool", words, interrupt_fd, why);
     snprintf(words, sizeof words, "apply --pool " OBJECT_POOL_NAME " --force delta %u", options->delta);
-    return error || options->delta == DELTA_DEFAULT ? error : edit_pool(cluster, "change", words, interrupt_fd, why);
+    return error || options->delta == DELTA_DEFAULT ? error
+                                                    : run_edit(cluster, "change the pool", words, interrupt_fd, why);
+}
+
+/* It comes before the spreading, so that slots move only once. */
+static enum areg_error name_machines(const struct local_cluster *cluster, unsigned machine_count, int interrupt_fd,
+                                     char why[LOCAL_WHY_BYTES])
+{
+    enum { IDS_MAX = WORD_COUNT_MAX - 5 };
+    enum areg_error error = AREG_OK;
+    for (unsigned machine = 0; machine < machine_count; machine++)
+        for (unsigned i = machine; i < cluster->host_count && !error;) {
+            char words[64 + IDS_MAX * (HOST_ID_BYTES_MAX + 1)] = "host set";
+            for (unsigned count = 0; count < IDS_MAX && i < cluster->host_count; count++, i += machine_count)
+                text_append(words, sizeof words, " %s", cluster->hosts[i].id.text);
+            text_append(words, sizeof words, " --machine m%u", machine + 1);
+            error = run_edit(cluster, "name the machine of", words, interrupt_fd, why);
+        }
+    return error;
 }
 
 enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct local_options *options, bool spreads,
                                     int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
-    enum areg_error error = AREG_OK;
-    if (spreads)
-        error = edit_pool(cluster, "spread", (char[]){"pool set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
+    enum areg_error error = name_machines(cluster, options->machine_count, interrupt_fd, why);
+    if (!error && spreads)
+        error =
+            run_edit(cluster, "spread the pool", (char[]){"pool set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
     if (!error && spreads && cluster->has_pools)
-        error = edit_pool(cluster, "spread", (char[]){"pool set " META_POOL_NAME " --on all"}, interrupt_fd, why);
+        error =
+            run_edit(cluster, "spread the pool", (char[]){"pool set " META_POOL_NAME " --on all"}, interrupt_fd, why);
     if (!error && cluster->has_objects)
         error = add_object_pool(cluster, options, spreads, interrupt_fd, why);
     if (error)

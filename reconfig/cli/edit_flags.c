@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-enum { ROW_COUNT = 14, EDIT_MOVING = EDIT_HOST | EDIT_POOL_SET | EDIT_POOL_COMPACT };
+enum { ROW_COUNT = 15, EDIT_MOVING = EDIT_HOST | EDIT_POOL_SET | EDIT_POOL_COMPACT };
 
 struct rows {
     struct row {
@@ -19,6 +19,9 @@ static struct rows rows_of(struct edit_flags *to)
         {EDIT_HOST_ADD | EDIT_HOST_SET,
          {"rack", 0, FLAG_TEXT, &to->rack, "RACK",
           "the hosts' rack; a shard's members are spread evenly over the racks", 0, 0}},
+        {EDIT_HOST_ADD | EDIT_HOST_SET,
+         {"machine", 0, FLAG_TEXT, &to->machine, "NAME", "the hosts' machine (default: the name in their address)", 0,
+          0}},
         {EDIT_HOST_ADD | EDIT_HOST_SET,
          {"weight", 0, FLAG_COUNT, &to->weight, "N", "each host's share of the data (default: by its capacity)", 0,
           HOST_WEIGHT_MAX}},
@@ -85,5 +88,10 @@ enum exit_code edit_flags_check(const struct admin *admin, enum edit_verb verb, 
         return call_fail_usage(call, "--message takes UTF-8");
     if (flags->rack && flags->rack[0] && !name_is_valid(flags->rack, HOST_ID_BYTES_MAX))
         return call_fail_usage(call, "--rack takes up to %d letters, digits, '-', '_' and '.'", HOST_ID_BYTES_MAX);
+    if (flags->machine && flags->machine[0] &&
+        (!name_is_valid(flags->machine, MACHINE_NAME_BYTES_MAX) ||
+         strpbrk(flags->machine, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")))
+        return call_fail_usage(call, "--machine takes up to %d lower-case letters, digits, '-', '_' and '.'",
+                               MACHINE_NAME_BYTES_MAX);
     return admin_parse_rate(admin, "--rate", flags->rate, &flags->bytes_per_s);
 }

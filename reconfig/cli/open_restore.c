@@ -39,7 +39,7 @@ static bool add_import(const struct admin *admin, const struct cluster_view *vie
 bool open_restore_find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state)
 {
     const struct map *map = view->shards.map;
-    const struct settings_register from = {admin->inquiry->port, map, timeout_ns_of(admin)};
+    const struct settings_register from = {admin->inquiry->port, map, .timeout_ns = timeout_ns_of(admin)};
     struct cluster_settings settings = {0};
     enum areg_error error = map->serial > 0 ? AREG_EUNAVAIL : AREG_OK;
     if (can_read(view, shards_find(&view->shards, MAP_SHARD)))

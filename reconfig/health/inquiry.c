@@ -122,3 +122,12 @@ void inquiry_note_heard(struct inquiry *inquiry, const char *address)
     if (index < inquiry->silent_count)
         memmove(inquiry->silent[index], inquiry->silent[--inquiry->silent_count], sizeof inquiry->silent[0]);
 }
+
+struct settings_register inquiry_settings_register(const struct inquiry *inquiry, const struct map *map)
+{
+    struct settings_register way = {.port = inquiry->port, .map = map, .timeout_ns = inquiry->timeout_ns};
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (inquiry_was_silent(inquiry, map->hosts[i].address))
+            host_set_add(&way.silent, i);
+    return way;
+}

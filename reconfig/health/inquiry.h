@@ -9,7 +9,7 @@
 #define RECONFIG_HEALTH_INQUIRY_H
 
 #include "client/port/port.h"
-#include "core/cluster/map.h"
+#include "client/port/settings_register.h"
 
 /** The caller sets `port` and the three times, and zeroes the others. */
 struct inquiry {
@@ -57,5 +57,7 @@ bool inquiry_is_interrupted(const struct inquiry *inquiry);
 void inquiry_note_silent(struct inquiry *inquiry, const char *address);
 void inquiry_note_heard(struct inquiry *inquiry, const char *address);
 bool inquiry_was_silent(const struct inquiry *inquiry, const char *address);
+/** The way to the settings, which does not wait for the silent hosts again. It borrows the map. */
+struct settings_register inquiry_settings_register(const struct inquiry *inquiry, const struct map *map);
 
 #endif

@@ -13,9 +13,11 @@ struct machine_health {
     char fatal[ADDRESS_BYTES_MAX + 1];
 };
 
-/** `health` is that of the shard. */
-struct machine_health machine_health_of_shard(const struct shard *shard, const struct shard_health *health);
+/** `health` is that of the shard. `map` has the names of machines that are settings, and may be NULL. */
+struct machine_health machine_health_of_shard(const struct map *map, const struct shard *shard,
+                                              const struct shard_health *health);
 /** Lower the figures of `all` to those of one more shard. */
-void machine_health_add(struct machine_health *all, const struct shard *shard, const struct shard_health *health);
+void machine_health_add(struct machine_health *all, const struct map *map, const struct shard *shard,
+                        const struct shard_health *health);
 
 #endif

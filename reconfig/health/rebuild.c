@@ -12,11 +12,11 @@
 #include "reconfig/placement/map_edit.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
     HEARD_MS_MAX = 5000, /* a host that another one has heard since then is up, and only out of our reach */
-    OUTAGE_SHARE = 4,    /* with more than a quarter of the hosts missing, a common cause is likelier than lost disks */
     FULL_PERCENT_MAX = 90,
 };
 
@@ -80,6 +80,13 @@ static bool is_elsewhere(const struct cluster_view *view, unsigned position)
     return host && host_is_there(host) && strcmp(host->address, view->shards.map->hosts[position].address) != 0;
 }
 
+uint32_t rebuild_machine_after_s(uint32_t after_s, const struct cluster_settings *settings)
+{
+    const uint64_t set_s = strtoull(cluster_settings_get(settings, FIELD_REBUILD_MACHINE_S, NULL).value, NULL, 10);
+    const uint64_t wanted_s = set_s > 0 ? set_s : (uint64_t)after_s * REBUILD_MACHINE_FACTOR;
+    return after_s > 0 ? (uint32_t)u64_max(after_s, u64_min(wanted_s, REBUILD_AFTER_S_MAX)) : 0;
+}
+
 static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
@@ -105,6 +112,8 @@ static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
             host_set_add(&outlook.spared, i);
         }
     }
+    outlook.machine_after_s = rebuild_machine_after_s(outlook.after_s, &view->settings);
+    outlook.dark = rebuild_find_dark(map, &outlook.down);
     return outlook;
 }
 
@@ -141,23 +150,6 @@ static const char *find_dark_rack(const struct map *map, const struct host_set *
     return NULL;
 }
 
-/* The number of hosts on the largest machine whose hosts are all missing; at least 1. */
-static unsigned count_dark_machine(const struct map *map, const struct host_set *missing)
-{
-    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
-    unsigned counts[HOST_COUNT_MAX] = {0};
-    struct host_set running = {0};
-    unsigned largest = 1;
-    for (unsigned i = 0; i < map->host_count; i++)
-        if (host_set_has(missing, i))
-            counts[machines.first[i]]++;
-        else if (map->hosts[i].weight > 0)
-            host_set_add(&running, machines.first[i]);
-    for (unsigned i = 0; i < map->host_count; i++)
-        largest = !host_set_has(&running, i) && counts[i] > largest ? counts[i] : largest;
-    return largest;
-}
-
 /* After a restore, the hosts that were not restored are fenced or empty, and only the rescue may write a map. */
 static bool awaits_rescue(const struct cluster_view *view)
 {
@@ -190,8 +182,7 @@ static bool is_outage(const struct cluster_view *view, char why[REBUILD_WHY_BYTE
     const char *rack = find_dark_rack(map, &missing);
     for (unsigned i = 0; i < view->shards.count; i++)
         lacks_quorum |= view->shards.at[i].error != AREG_OK;
-    /* The hosts of one machine count as one failure. */
-    if (missing_count + 1 > count_dark_machine(map, &missing) + u64_max(1, count / OUTAGE_SHARE))
+    if (rebuild_are_too_many(map, &missing))
         snprintf(why, REBUILD_WHY_BYTES, "%u of %u hosts do not serve, which looks like an outage", missing_count,
                  count);
     else if (rack)
@@ -270,7 +261,8 @@ static bool receives(const struct cluster_view *view, const struct map_edit *edi
                      unsigned position)
 {
     const int index = shard ? config_member_index(&shard->current, &edit->map->hosts[position].id) : -1;
-    return index < 0 || (!host_set_has(&edit->down, position) && state_at(view, position) == MEMBER_SILENT);
+    return index < 0 || position >= edit->before->host_count ||
+           (!host_set_has(&edit->down, position) && state_at(view, position) == MEMBER_SILENT);
 }
 
 /* Slots that are still on their way from an earlier edit count, too. */
@@ -289,23 +281,38 @@ static void add_arrivals(const struct cluster_view *view, const struct map_edit 
     }
 }
 
-static bool has_room(const struct cluster_view *view, struct map_edit *edit)
+static bool fits(double bytes, uint64_t used_bytes, uint64_t capacity_bytes)
+{
+    return 100 * (bytes + (double)used_bytes) <= FULL_PERCENT_MAX * (double)capacity_bytes;
+}
+
+static bool refuse_room(struct map_edit *edit, unsigned position, bool is_new)
+{
+    return map_edit_refuse(edit, "%s the room: %s would be more than %d %% full",
+                           is_new ? "the new disk lacks" : "the other hosts lack", edit->map->hosts[position].id.text,
+                           FULL_PERCENT_MAX);
+}
+
+static bool has_room(const struct cluster_view *view, const struct awaited_hosts *awaited, struct map_edit *edit)
 {
     const struct map *edited = edit->map;
     double bytes[HOST_COUNT_MAX] = {0};
     for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++)
         if (map_pool_is_chosen(pool, NULL))
             add_arrivals(view, edit, pool, bytes);
-    for (unsigned i = 0; i < edited->host_count; i++) {
+    for (unsigned i = 0; i < edit->before->host_count; i++) {
         const struct host_asked *host = asked_at(view, i);
         if (bytes[i] > 0 && host_set_has(&edit->down, i))
             return map_edit_refuse(edit, "%s would get slots, but %s", edited->hosts[i].id.text,
                                    has_lost_files(view, i) ? "has lost its files" : "does not serve");
-        if (bytes[i] > 0 && 100 * (bytes[i] + (double)host->status.used_bytes.value) >
-                                FULL_PERCENT_MAX * (double)host_capacity_bytes(host))
-            return map_edit_refuse(edit, "%s the room: %s would be more than %d %% full",
-                                   state_at(view, i) == MEMBER_SILENT ? "the new disk lacks" : "the other hosts lack",
-                                   edited->hosts[i].id.text, FULL_PERCENT_MAX);
+        if (bytes[i] > 0 && !fits(bytes[i], host->status.used_bytes.value, host_capacity_bytes(host)))
+            return refuse_room(edit, i, state_at(view, i) == MEMBER_SILENT);
+    }
+    for (unsigned i = 0; awaited && i < awaited->count; i++) {
+        const struct awaited_host *host = &awaited->at[i];
+        const int position = map_host_index(edited, &host->record.host.id);
+        if (position >= edit->before->host_count && !fits(bytes[position], host->used_bytes, host->capacity_bytes))
+            return refuse_room(edit, (unsigned)position, true);
     }
     return true;
 }
@@ -328,38 +335,60 @@ static bool renew_host(const struct cluster_view *view, unsigned position, struc
     return map_edit_add_host(edit, &host);
 }
 
-/* Of the `lost` hosts, an empty one is rebuilt in place, and others are removed. False: `edit->why` has the obstacle.
- */
-static bool make_edit(const struct cluster_view *view, const struct host_set *lost, struct map_edit *edit)
+static bool add_returned(const struct cluster_view *view, const struct awaited_host *awaited, struct map_edit *edit)
+{
+    struct map_host host = awaited->record.host;
+    host.incarnation = awaited->incarnation;
+    host_name_machine(&host, &view->settings);
+    host_take_rack_of_machine(&host, view->shards.map);
+    if (!map_edit_add_host(edit, &host))
+        return false;
+    map_edit_rejoin_pools(edit, &awaited->record);
+    return true;
+}
+
+/* What one edit does. */
+struct remedy {
+    struct host_set removed;
+    struct host_set renewed; /* in place */
+    const struct awaited_hosts *awaited;
+    struct host_set returned; /* by their positions in `awaited` */
+};
+
+/* False: `edit->why` has the obstacle. */
+static bool make_edit(const struct cluster_view *view, const struct remedy *remedy, struct map_edit *edit)
 {
     const struct map *map = view->shards.map;
     if (map->is_paused)
         return map_edit_refuse(edit, "changes are paused; run: areg-reconfig resume");
     for (unsigned i = 0; i < map->host_count; i++) {
         char why[OBSTACLE_TEXT_BYTES];
-        if (host_set_has(lost, i) && state_at(view, i) == MEMBER_SILENT) {
+        if (host_set_has(&remedy->renewed, i)) {
             if (!renew_host(view, i, edit))
                 return false;
             continue;
         }
         if (host_is_obstacle(map, i, view, why) || has_lost_files(view, i))
             host_set_add(&edit->down, i);
-        if (host_set_has(lost, i) && !map_edit_remove_host(edit, &map->hosts[i].id))
+        if (host_set_has(&remedy->removed, i) && !map_edit_remove_host(edit, &map->hosts[i].id))
             return false;
     }
+    for (unsigned i = 0; remedy->awaited && i < remedy->awaited->count; i++)
+        if (host_set_has(&remedy->returned, i) && !add_returned(view, &remedy->awaited->at[i], edit))
+            return false;
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && !shard->has_pending)
             map_edit_leave_in_place(edit, &shard->current);
-    return map_edit_finish(edit) && keeps_tolerance(edit) && has_room(view, edit);
+    return map_edit_finish(edit) && keeps_tolerance(edit) && has_room(view, remedy->awaited, edit);
 }
 
 /* ---------------------------------------------------------------- the outlook */
 
 /* False: `why` has the obstacle. */
-static bool can_edit(const struct cluster_view *view, const struct host_set *lost, char why[REBUILD_WHY_BYTES])
+static bool can_edit(const struct cluster_view *view, struct remedy remedy, char why[REBUILD_WHY_BYTES])
 {
     struct map_edit edit;
-    const bool is_made = map_edit_begin(&edit, view->shards.map) && make_edit(view, lost, &edit);
+    const bool is_made = map_edit_begin(&edit, view->shards.map) && make_edit(view, &remedy, &edit);
     if (!is_made)
         snprintf(why, REBUILD_WHY_BYTES, "%s", edit.why);
     map_edit_fini(&edit);
@@ -401,7 +430,7 @@ static void find_limit(const struct cluster_view *view, char limit[REBUILD_WHY_B
     if (limit[0] || largest < 0)
         return;
     host_set_add(&lost, (unsigned)largest);
-    if (!can_edit(view, &lost, why))
+    if (!can_edit(view, (struct remedy){.removed = lost}, why))
         snprintf(limit, REBUILD_WHY_BYTES, "it could not remove %s: %.440s", map->hosts[largest].id.text, why);
 }
 
@@ -414,15 +443,49 @@ struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view)
     if (outlook.down_count + outlook.failed_count + outlook.empty_count == 0)
         find_limit(view, outlook.limit);
     if (outlook.down_count + outlook.failed_count > 0 && !is_outage(view, outlook.obstacle))
-        can_edit(view, &removable, outlook.obstacle);
+        can_edit(view, (struct remedy){.removed = removable}, outlook.obstacle);
     if (outlook.empty_count > 0 && !must_stay_empty(view, &outlook))
-        can_edit(view, &outlook.empty, outlook.empty_obstacle);
+        can_edit(view, (struct remedy){.renewed = outlook.empty}, outlook.empty_obstacle);
     return outlook;
+}
+
+void rebuild_check_return(const struct cluster_view *view, const struct awaited_hosts *awaited,
+                          char obstacle[REBUILD_WHY_BYTES])
+{
+    struct remedy remedy = {.awaited = awaited};
+    obstacle[0] = 0;
+    for (unsigned i = 0; i < awaited->count; i++)
+        if (awaited->at[i].state == AWAITED_NEW)
+            host_set_add(&remedy.returned, i);
+    if (!is_none(remedy.returned) && !is_outage(view, obstacle))
+        can_edit(view, remedy, obstacle);
 }
 
 uint64_t rebuild_last_ns(const struct map *map)
 {
     return map && strcmp(map->author, REBUILD_AUTHOR) == 0 ? map->time_ns : 0;
+}
+
+uint64_t rebuild_unrecorded_ns(const struct cluster_view *view)
+{
+    const struct map *map = view->shards.map;
+    struct removed_host record;
+    char word[HOST_ID_BYTES_MAX + sizeof " @"];
+    for (size_t offset = 0; rebuild_last_ns(map) > 0 && removed_host_next(&view->settings, map, &offset, &record);) {
+        snprintf(word, sizeof word, " %s@", record.host.id.text);
+        if (strstr(map->reason, word))
+            return 0;
+    }
+    return rebuild_last_ns(map);
+}
+
+uint64_t rebuild_alert_ns(const struct cluster_view *view)
+{
+    struct removed_host record;
+    uint64_t latest_ns = rebuild_unrecorded_ns(view);
+    for (size_t offset = 0; awaited_hosts_next(view, &offset, &record);)
+        latest_ns = u64_max(latest_ns, record.time_ns);
+    return latest_ns;
 }
 
 /* ---------------------------------------------------------------- the hosts' rounds */
@@ -434,82 +497,108 @@ bool rebuild_is_duty_of(const struct map *map, const struct host_id *id)
            map_pool_slot_count(map_pool_of_shard(map, MAP_SHARD), (unsigned)position) > 0;
 }
 
-/*
- * Watch these hosts, and forget all others. Returns those whose time is over. A host's time begins anew if it comes
- * back empty, since its volume may be mounted late. It also does when another host of its machine returns, as after a
- * boot.
- */
-static struct host_set note_down(struct rebuild_watch *watch, const struct map *map, const struct host_set *down,
-                                 const struct host_set *empty, uint64_t now_ns)
+struct step {
+    struct inquiry *inquiry;
+    struct rebuild_round round;
+    struct rebuild_due due;
+    char *news;
+};
+
+/* False: there is no room for it, and for the count of the others. */
+static bool name_host(char reason[REASON_BYTES_MAX + 1], const struct map_host *host)
 {
-    const struct rebuild_watch before = *watch;
-    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
-    unsigned mate_counts[HOST_COUNT_MAX] = {0};
-    struct host_set due = {0};
-    watch->count = 0;
-    for (unsigned i = 0; i < map->host_count; i++)
-        mate_counts[machines.first[i]] += host_set_has(down, i);
-    for (unsigned i = 0; i < map->host_count; i++) {
-        if (!host_set_has(down, i))
-            continue;
-        struct down_host *host = &watch->hosts[watch->count++];
-        *host = (struct down_host){map->hosts[i].id, now_ns, host_set_has(empty, i), mate_counts[machines.first[i]]};
-        for (const struct down_host *known = before.hosts; known < before.hosts + before.count; known++)
-            if (host_id_equal(&known->id, &host->id) && known->is_empty == host->is_empty &&
-                known->mate_count <= host->mate_count)
-                host->since_ns = known->since_ns;
-        if (now_ns - host->since_ns >= map_rebuild_after_s(map) * SECOND)
-            host_set_add(&due, i);
-    }
-    return due;
+    if (strlen(reason) + strlen(host->id.text) + strlen(host->address) + sizeof " @ and 256 more" >
+        REASON_BYTES_MAX + 1)
+        return false;
+    text_append(reason, REASON_BYTES_MAX + 1, " %s@%s", host->id.text, host->address);
+    return true;
 }
 
-/* The reason has the words that `host add` needs, because a removed host leaves the map. */
-static void sign(struct map *edited, const struct rebuild_outlook *outlook, const struct host_set *lost,
-                 uint64_t wall_ns)
+static void sign(const struct step *step, const struct remedy *remedy, struct map *edited)
 {
-    char time[UNITS_TEXT_BYTES];
-    const bool is_in_place = !is_none(common(*lost, outlook->empty));
-    const char *cause = is_none(common(*lost, outlook->failed)) ? "down" : "failed";
-    edited->time_ns = wall_ns;
-    snprintf(edited->author, sizeof edited->author, "%s", is_in_place ? REBUILD_IN_PLACE_AUTHOR : REBUILD_AUTHOR);
-    snprintf(edited->reason, sizeof edited->reason, "%s for %s, and %s:", is_in_place ? "without its data" : cause,
-             units_print_age(map_rebuild_after_s(edited), time), is_in_place ? "rebuilt in place" : "removed");
-    unsigned left_count = 0;
-    for (unsigned i = 0; i < edited->host_count; i++) {
-        const struct map_host *host = &edited->hosts[i];
-        const size_t bytes = strlen(edited->reason) + strlen(host->id.text) + strlen(host->address);
-        if (host_set_has(lost, i) && bytes + sizeof " @ and 256 more" > sizeof edited->reason)
-            left_count++;
-        else if (host_set_has(lost, i))
-            text_append(edited->reason, sizeof edited->reason, " %s@%s", host->id.text, host->address);
+    const struct rebuild_round *round = &step->round;
+    const char *author = REBUILD_AUTHOR;
+    const char *cause = is_none(common(remedy->removed, round->failed)) ? "down" : "failed";
+    const char *action = "removed";
+    uint32_t after_s = round->after_s;
+    if (!is_none(remedy->renewed)) {
+        author = REBUILD_IN_PLACE_AUTHOR;
+        cause = "without its data";
+        action = "rebuilt in place";
+    } else if (!is_none(remedy->returned)) {
+        author = REBUILD_RETURN_AUTHOR;
+        cause = "on a new disk";
+        action = "added again";
+    } else {
+        cause = is_none(step->due.flapping) ? cause : "restarting";
+        after_s =
+            memcmp(&step->due.dark, &remedy->removed, sizeof remedy->removed) == 0 ? round->machine_after_s : after_s;
     }
+    char time[UNITS_TEXT_BYTES];
+    edited->time_ns = port_wall_ns(step->inquiry->port);
+    snprintf(edited->author, sizeof edited->author, "%s", author);
+    snprintf(edited->reason, sizeof edited->reason, "%s for %s, and %s:", cause, units_print_age(after_s, time),
+             action);
+    const struct host_set named = either(remedy->removed, remedy->renewed);
+    unsigned left_count = 0;
+    for (unsigned i = 0; i < edited->host_count; i++)
+        left_count += host_set_has(&named, i) && !name_host(edited->reason, &edited->hosts[i]);
+    for (unsigned i = 0; i < round->awaited->count; i++)
+        left_count +=
+            host_set_has(&remedy->returned, i) && !name_host(edited->reason, &round->awaited->at[i].record.host);
     if (left_count > 0)
         text_append(edited->reason, sizeof edited->reason, " and %u more", left_count);
 }
 
-/*
- * Several hosts may try this at once. The write is conditional, so only one of them succeeds. Returns whether there was
- * an edit to write.
- */
-static bool rebuild_lost(struct inquiry *inquiry, const struct cluster_view *view,
-                         const struct rebuild_outlook *outlook, struct host_set lost, char news[REBUILD_WHY_BYTES])
+static enum areg_error put_records(struct cluster_settings *settings, const void *removal)
+{
+    return removed_hosts_put(settings, removal);
+}
+
+/* Without a removal, the edit only drops the records of the hosts that are back in `map`. */
+static enum areg_error edit_settings(const struct step *step, const struct map *map, const struct host_removal *removal)
+{
+    const struct settings_register to = inquiry_settings_register(step->inquiry, map);
+    return settings_register_edit(
+        &to, &(struct settings_edit){.change = removal ? put_records : NULL, .arg = removal, .author = REBUILD_AUTHOR});
+}
+
+/* Several hosts may try this at once. The write of the map is conditional, so only one of them succeeds. */
+static void write_edit(const struct step *step, const struct map_edit *edit)
+{
+    const struct host_removal removal = {edit->before, edit->removed, edit->map->time_ns, .is_automatic = true};
+    const enum areg_error error = is_none(edit->removed) ? AREG_OK : edit_settings(step, edit->before, &removal);
+    if (error && !removed_hosts_cannot_be_stored(error)) {
+        snprintf(step->news, REBUILD_WHY_BYTES, "no automatic rebuild yet: cannot write the cluster's settings: %s",
+                 error_sentence(error));
+        return;
+    }
+    const struct map_job_options options = {MAP_WRITE, .base = step->round.view->shards.map, .edited = edit->map};
+    struct map_job *job = NULL;
+    const bool is_written = port_run_map_job(step->inquiry->port, &options, &job) == AREG_OK;
+    if (is_written)
+        snprintf(step->news, REBUILD_WHY_BYTES, "automatic rebuild: %s", edit->map->reason);
+    if (is_written && job && edit->map->host_count > edit->before->host_count)
+        edit_settings(step, map_job_result(job)->map, NULL); /* After a failure, any later edit does it. */
+    map_job_destroy(job, NULL, 0);
+}
+
+/* Returns whether there was an edit to write. */
+static bool carry_out(const struct step *step, struct remedy remedy)
 {
     struct map_edit edit;
-    struct map_job *job = NULL;
-    if (is_none(lost))
+    if (is_none(either(either(remedy.removed, remedy.renewed), remedy.returned)))
         return false;
-    const bool has_begun = map_edit_begin(&edit, view->shards.map);
+    const bool has_begun = map_edit_begin(&edit, step->round.view->shards.map);
     if (has_begun)
-        sign(edit.map, outlook, &lost, port_wall_ns(inquiry->port));
-    const bool is_made = has_begun && make_edit(view, &lost, &edit);
-    if (!is_made)
-        snprintf(news, REBUILD_WHY_BYTES, "no automatic rebuild: %.480s", edit.why);
-    else if (port_run_map_job(inquiry->port,
-                              &(struct map_job_options){MAP_WRITE, .base = view->shards.map, .edited = edit.map},
-                              &job) == AREG_OK)
-        snprintf(news, REBUILD_WHY_BYTES, "automatic rebuild: %s", edit.map->reason);
-    map_job_destroy(job, NULL, 0);
+        sign(step, &remedy, edit.map);
+    const bool is_made = has_begun && make_edit(step->round.view, &remedy, &edit);
+    if (is_made) {
+        step->news[0] = 0;
+        write_edit(step, &edit);
+    } else {
+        snprintf(step->news, REBUILD_WHY_BYTES, "no automatic rebuild: %.480s", edit.why);
+    }
     map_edit_fini(&edit);
     return is_made;
 }
@@ -518,18 +607,25 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
                   char news[REBUILD_WHY_BYTES])
 {
     struct rebuild_outlook outlook = sort_hosts(view);
-    const struct host_set removable = either(outlook.down, outlook.failed);
+    struct awaited_hosts awaited;
     news[0] = 0;
     /* After an outage, each host gets its whole time again. This host may be the one that was cut off. */
-    if (is_none(either(removable, outlook.empty)) || is_outage(view, outlook.obstacle)) {
+    if (outlook.after_s == 0 || is_outage(view, outlook.obstacle)) {
         watch->count = 0;
         return;
     }
+    if (view_lacks_settings(view) || awaited_hosts_ask(inquiry, view, &awaited) != AREG_OK)
+        return;
+    struct step step = {inquiry,
+                        {view, &awaited, port_now_ns(inquiry->port), outlook.after_s, outlook.machine_after_s,
+                         .down = outlook.down, .failed = outlook.failed},
+                        .news = news};
     /* So does an empty host after its wait: an admin may be mounting one disk after the other. */
-    const bool may_renew = outlook.empty_count > 0 && !must_stay_empty(view, &outlook);
-    const struct host_set watched = may_renew ? either(removable, outlook.empty) : removable;
-    const struct host_set due =
-        note_down(watch, view->shards.map, &watched, &outlook.empty, port_now_ns(inquiry->port));
-    if (!rebuild_lost(inquiry, view, &outlook, common(due, outlook.empty), news))
-        rebuild_lost(inquiry, view, &outlook, common(due, removable), news);
+    if (outlook.empty_count > 0 && !must_stay_empty(view, &outlook))
+        step.round.empty = outlook.empty;
+    step.due = rebuild_watch_note(watch, &step.round);
+    /* New disks go first, because a removal may need their room. */
+    if (!carry_out(&step, (struct remedy){.renewed = step.due.empty}) &&
+        !carry_out(&step, (struct remedy){.awaited = &awaited, .returned = step.due.returned}))
+        carry_out(&step, (struct remedy){.removed = step.due.lost});
 }

@@ -124,7 +124,7 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
     for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++) {
         const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
         add_shard(&pool, health);
-        machine_health_add(&pool.machines, shard, &health);
+        machine_health_add(&pool.machines, view->shards.map, shard, &health);
     }
     if (first->shard == MAP_SHARD && pool.health == HEALTH_GOOD && shards_find_stronger_than_map(&view->shards))
         pool.health = HEALTH_DEGRADED;
@@ -150,7 +150,7 @@ void health_summarize(const struct cluster_view *view, struct health_summary *su
                                        .held_count = rebalancing.held_count,
                                        .fullness = capacity.fullness,
                                        .shortfall_bytes = capacity.shortfall_bytes,
-                                       .rebuilt_ns = rebuild_last_ns(view->shards.map)};
+                                       .rebuilt_ns = rebuild_alert_ns(view)};
     summary->has_scrub_age = census_scrub_age(view, &summary->scrub_age_s);
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard == view->shards.at || shard->pool != shard[-1].pool)

@@ -60,7 +60,7 @@ struct health_summary {
     unsigned held_count;
     double fullness; /* as in struct capacity */
     uint64_t shortfall_bytes;
-    uint64_t rebuilt_ns; /* see rebuild_last_ns() */
+    uint64_t rebuilt_ns; /* see rebuild_alert_ns() */
     unsigned pool_count;
     struct pool_summary pools[POOL_COUNT_MAX + 1]; /* in the order of their shards, with the map's own pool */
     unsigned member_count;

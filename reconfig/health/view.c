@@ -4,6 +4,7 @@
 #include "client/engine/moved.h"
 #include "client/map/job.h"
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "core/text/json_writer.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/health/health.h"
@@ -288,6 +289,58 @@ static void fetch_copy(struct inquiry *inquiry, const struct host_asked *holder)
     map_unref(map);
 }
 
+enum areg_error view_take_settings(struct cluster_view *view, const struct cluster_settings *settings)
+{
+    struct shards *shards = &view->shards;
+    if (settings->serial > view->settings.serial && config_id_equal(settings->cluster, shards->map->cluster)) {
+        cluster_settings_fini(&view->settings);
+        view->settings = cluster_settings_ref(settings);
+    }
+    struct map *named = map_with_machines(shards->map, &view->settings);
+    if (!named)
+        return AREG_ENOMEM;
+    for (struct shard *shard = shards->at; named != shards->map && shard < shards->at + shards->count; shard++)
+        shard->pool = &map_pool_of_shard(named, shard->shard)->pool;
+    map_unref(shards->map);
+    shards->map = named;
+    return AREG_OK;
+}
+
+static bool has_newer_settings(const struct cluster_view *view, const struct host_asked *host)
+{
+    return host_is_there(host) && host->hello.settings_serial > view->settings.serial && !host->status.is_fenced &&
+           !host->status.is_waiting && !host_is_foreign(host, view->shards.map->cluster);
+}
+
+bool view_lacks_settings(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (has_newer_settings(view, &view->hosts[i]))
+            return true;
+    return false;
+}
+
+static enum areg_error fetch_settings(struct inquiry *inquiry, struct cluster_view *view)
+{
+    struct direct direct = {.port = inquiry->port};
+    struct cluster_settings copy = {0};
+    const struct host_asked *holder = NULL;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (has_newer_settings(view, host) && (!holder || host->hello.settings_serial > holder->hello.settings_serial))
+            holder = host;
+    if (!holder)
+        return AREG_OK;
+    direct_add_host(&direct, holder->address, DIRECT_USUAL);
+    direct_add(&direct, 0, &(struct request){.kind = MESSAGE_READ_SETTINGS}, NULL);
+    enum areg_error error = direct_run(&direct, inquiry_answer_ns(inquiry));
+    if (!error && direct.requests[0].error == AREG_OK &&
+        cluster_settings_decode(direct.requests[0].reply.payload, &copy) == AREG_OK)
+        error = view_take_settings(view, &copy);
+    cluster_settings_fini(&copy);
+    direct_fini(&direct);
+    return error;
+}
+
 /* The job hands the map to the engine. Without a quorum, the view reports the hosts that are missing. */
 static void read_register(struct inquiry *inquiry)
 {
@@ -407,6 +460,8 @@ enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cl
         view->hosts[i].new_address = find_new_address(inquiry, &view->shards, &view->hosts[i]);
     if (!error && view->shards.unknown_count > 0)
         error = find_at_unnamed_seeds(inquiry, view);
+    if (!error)
+        error = fetch_settings(inquiry, view);
     return error ? error : hosts_merge_lists(view->hosts, view->host_count, &view->list);
 }
 
@@ -443,6 +498,7 @@ enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view
 void view_drop(struct cluster_view *view)
 {
     free(view->stuck_keys);
+    cluster_settings_fini(&view->settings);
     hosts_free(view->hosts, view->host_count);
     allow_unref(view->list);
     shards_fini(&view->shards);

@@ -83,7 +83,7 @@ static bool has_slot(struct map_edit *edit, const struct map_pool *pool, unsigne
     return false;
 }
 
-/* The host's rack or weight has changed: its pools are to be placed anew. */
+/* The host's rack, machine or weight has changed: its pools are to be placed anew. */
 static void loosen(struct map_edit *edit, const struct map_host *host)
 {
     const unsigned position = position_of(edit, host);
@@ -128,6 +128,17 @@ bool map_edit_set_rack(struct map_edit *edit, const struct host_id *id, const ch
     return true;
 }
 
+bool map_edit_set_machine(struct map_edit *edit, const struct host_id *id, const char *machine)
+{
+    struct map_host *host = find_host(edit, id);
+    if (!host)
+        return false;
+    snprintf(host->machine, sizeof host->machine, "%s", machine);
+    host_set_add(&edit->renamed, position_of(edit, host));
+    loosen(edit, host);
+    return true;
+}
+
 bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32_t weight)
 {
     struct map_host *host = find_host(edit, id);
@@ -152,12 +163,25 @@ bool map_edit_add_host(struct map_edit *edit, const struct map_host *host)
     if (!added)
         return false;
     take_identity(added, host->address, host->incarnation);
+    if (host->machine[0])
+        memcpy(added->machine, host->machine, sizeof added->machine);
     for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
         for (unsigned i = 0; i < pool->pool.shard_count; i++)
             if (slot_of(edit, pool, i, position_of(edit, added)))
                 outdate_c0(pool, i);
     return (!host->rack[0] || map_edit_set_rack(edit, &host->id, host->rack)) &&
            map_edit_set_weight(edit, &host->id, host->weight);
+}
+
+void map_edit_rejoin_pools(struct map_edit *edit, const struct removed_host *removed)
+{
+    const int position = map_host_index(edit->map, &removed->host.id);
+    CHECK(position >= 0);
+    for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
+        for (unsigned i = 0; i < removed->pool_count; i++)
+            if (pool->pool.shard_first == removed->pools[i] && map_pool_is_chosen(pool, NULL) && !pool->is_on_all)
+                host_set_add(&pool->on, (unsigned)position);
+    loosen(edit, &edit->map->hosts[position]);
 }
 
 bool map_edit_remove_host(struct map_edit *edit, const struct host_id *id)
@@ -167,6 +191,7 @@ bool map_edit_remove_host(struct map_edit *edit, const struct host_id *id)
         return false;
     host->is_leaving = true;
     host->weight = 0;
+    host_set_add(&edit->removed, position_of(edit, host));
     loosen(edit, host);
     return true;
 }

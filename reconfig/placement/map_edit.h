@@ -12,7 +12,7 @@
 #ifndef RECONFIG_PLACEMENT_MAP_EDIT_H
 #define RECONFIG_PLACEMENT_MAP_EDIT_H
 
-#include "core/cluster/map.h"
+#include "core/cluster/removed_hosts.h"
 
 enum { MAP_EDIT_WHY_BYTES = 512 };
 
@@ -23,6 +23,8 @@ struct map_edit {
     char why[MAP_EDIT_WHY_BYTES];
     const struct map_pool *short_pool; /* after a refusal: the pool that would have too few hosts, or NULL */
     unsigned short_count;              /* the hosts that it would have; at least one */
+    struct host_set removed;           /* by map_edit_remove_host(); the caller stores their records in the settings */
+    struct host_set renamed;           /* by map_edit_set_machine(); the caller stores their names there */
 
     const struct map *before;
     struct pool_edit {
@@ -48,9 +50,11 @@ bool map_edit_refuse(struct map_edit *edit, const char *format, ...) __attribute
 
 /**
  * Add a host. If the map has its id, the host takes address and incarnation, stops leaving, and keeps its slots: with
- * a new incarnation, they are rebuilt. An empty rack then keeps the old one. The weight must not be 0.
+ * a new incarnation, they are rebuilt. An empty rack or machine then keeps the old one. The weight must not be 0.
  */
 bool map_edit_add_host(struct map_edit *edit, const struct map_host *host) MUST_USE;
+/** After map_edit_add_host(): the pools that had named the host before its removal spread over it again. */
+void map_edit_rejoin_pools(struct map_edit *edit, const struct removed_host *removed);
 /** The host loses its slots, and is marked as leaving. The rebalancer takes it out of the map. */
 bool map_edit_remove_host(struct map_edit *edit, const struct host_id *id) MUST_USE;
 /**
@@ -60,6 +64,8 @@ bool map_edit_remove_host(struct map_edit *edit, const struct host_id *id) MUST_
 bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, const struct map_host *host) MUST_USE;
 /** @rack  "": none. */
 bool map_edit_set_rack(struct map_edit *edit, const struct host_id *id, const char *rack) MUST_USE;
+/** Its pools are placed anew, also if it has this name already. @machine  "": that of its address. */
+bool map_edit_set_machine(struct map_edit *edit, const struct host_id *id, const char *machine) MUST_USE;
 /** @weight  0: the host stays in the map, without slots. */
 bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32_t weight) MUST_USE;
 /** Moves no slot. Hosts may exchange their addresses in one edit. */

@@ -26,6 +26,7 @@ struct edit_flags {
     const char *reason;
     const char *rate;
     const char *rack;
+    const char *machine;
     const char *code;
     const char *on;
     uint64_t weight;

@@ -10,7 +10,7 @@ static struct settings_register open_register(const struct admin *admin, struct 
 {
     const struct inquiry *inquiry = admin->inquiry;
     *map = port_map(inquiry->port);
-    return (struct settings_register){inquiry->port, *map, inquiry->timeout_ns};
+    return inquiry_settings_register(inquiry, *map);
 }
 
 static enum exit_code fail_reading(const struct admin *admin, enum areg_error error)
@@ -29,13 +29,23 @@ enum exit_code admin_read_settings(const struct admin *admin, struct cluster_set
     return error ? fail_reading(admin, error) : EXIT_CODE_OK;
 }
 
-enum exit_code admin_edit_settings(const struct admin *admin, struct settings_edit edit)
+enum areg_error admin_try_settings(const struct admin *admin, struct settings_edit edit)
 {
     struct map *map;
     const struct settings_register to = open_register(admin, &map);
     admin->console->name_author(edit.author);
     const enum areg_error error = settings_register_edit(&to, &edit);
     map_unref(map);
+    return error;
+}
+
+enum exit_code admin_edit_settings(const struct admin *admin, struct settings_edit edit)
+{
+    return admin_fail_settings(admin, admin_try_settings(admin, edit));
+}
+
+enum exit_code admin_fail_settings(const struct admin *admin, enum areg_error error)
+{
     if (!error)
         return EXIT_CODE_OK;
     return admin_fail_with(admin, exit_code_of(error),
@@ -183,6 +193,10 @@ enum exit_code settings_undo_run(const struct admin *admin, struct settings_undo
     enum exit_code code = error ? fail_reading(admin, error) : EXIT_CODE_OK;
     struct map *map = port_map(admin->inquiry->port);
     for (unsigned age = 0; !code && !undo->is_found && age + 1 < history.count; age++) {
+        if (history.at[age].map_serial + 1 == undo->map_serial && history.at[age].time_ns == undo->map_time_ns) {
+            undo->before = cluster_settings_ref(&history.at[age + 1]);
+            undo->after = cluster_settings_ref(&history.at[age]);
+        }
         if (history.at[age].map_serial < undo->map_serial)
             break;
         const struct reversal reversal = {{.from = &history.at[age], .to = &history.at[age + 1]}, map, undo->pool_name};

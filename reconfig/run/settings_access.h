@@ -9,6 +9,9 @@
 enum exit_code admin_read_settings(const struct admin *admin, struct cluster_settings *settings) MUST_USE;
 /** The cluster must have a map. The edit gets its author here. */
 enum exit_code admin_edit_settings(const struct admin *admin, struct settings_edit edit) MUST_USE;
+/** The same in two steps: the edit, and the message about its error, if there is one. */
+enum areg_error admin_try_settings(const struct admin *admin, struct settings_edit edit);
+enum exit_code admin_fail_settings(const struct admin *admin, enum areg_error error) MUST_USE;
 /** Whether a host of the view has a copy. */
 bool view_shows_settings(const struct cluster_view *view);
 
@@ -34,13 +37,18 @@ void settings_history_fini(struct settings_history *history);
 
 struct settings_undo {
     uint64_t map_serial;   /* of the map's last change; an edit from before it is left alone */
+    uint64_t map_time_ns;  /* of that change */
     const char *pool_name; /* only the fields of this pool; NULL: all */
     const char *reason;
     bool is_plan;  /* only show it */
     bool is_found; /* the result: there was such an edit */
+    /* Otherwise, the settings before and after the edit that the map's last change began with; zeroed: none. */
+    struct cluster_settings before;
+    struct cluster_settings after;
 };
 
-/** Take back the last edit that has changed more than the cluster's state, and report that. */
+/** Take back the last edit that has changed more than the cluster's state, and report that. Release `before` and
+ * `after`. */
 enum exit_code settings_undo_run(const struct admin *admin, struct settings_undo *undo) MUST_USE;
 
 #endif

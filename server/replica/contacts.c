@@ -1,6 +1,6 @@
 #include "server/replica/contacts.h"
 
-#include "core/cluster/address.h"
+#include "core/cluster/domains.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -35,15 +35,30 @@ static uint16_t want(struct contacts *contacts, const struct host_id *id, const 
     return (uint16_t)free_index;
 }
 
-static struct voters find_neighbours(const struct config *config, const struct host_id *self)
+static uint64_t settings_serial(const struct contacts *contacts)
 {
-    const int own = config_member_index(config, self);
+    return contacts->settings ? contacts->settings->serial : 0;
+}
+
+static const char *machine_of(const struct contacts *contacts, const struct member *member,
+                              char machine[ADDRESS_BYTES_MAX + 1])
+{
+    struct map_host host = {.id = member->id};
+    memcpy(host.address, member->address, sizeof host.address);
+    if (contacts->settings)
+        host_name_machine(&host, contacts->settings);
+    return host_machine(&host, machine);
+}
+
+static struct voters find_neighbours(const struct contacts *contacts, const struct config *config)
+{
+    const int own = config_member_index(config, &contacts->self);
     char machines[2][ADDRESS_BYTES_MAX + 1];
     struct voters neighbours = {0};
-    if (own < 0 || !address_machine(config->members[own].address, machines[0])[0])
+    if (own < 0 || !machine_of(contacts, &config->members[own], machines[0])[0])
         return neighbours;
     for (unsigned i = 0; i < config->member_count; i++)
-        if (strcmp(address_machine(config->members[i].address, machines[1]), machines[0]) == 0)
+        if (strcmp(machine_of(contacts, &config->members[i], machines[1]), machines[0]) == 0)
             voters_add(&neighbours, i);
     return neighbours;
 }
@@ -53,7 +68,8 @@ void contacts_add_config(struct contacts *contacts, const struct config *config,
     *group = (struct contact_group){.id = config->id,
                                     .member_count = config->member_count,
                                     .code = config->code,
-                                    .neighbours = find_neighbours(config, &contacts->self)};
+                                    .neighbours = find_neighbours(contacts, config),
+                                    .settings_serial = settings_serial(contacts)};
     for (unsigned i = 0; i < config->member_count; i++) {
         group->contacts[i] = want(contacts, &config->members[i].id, config->members[i].address);
         group->has_self |= group->contacts[i] == CONTACT_SELF;
@@ -69,10 +85,15 @@ void contacts_add_entry(struct contacts *contacts, const struct config_entry *en
         if (group->contacts[i] < CONTACT_COUNT_MAX)
             contacts->at[group->contacts[i]].is_wanted = true;
     }
-    if (is_known)
+    if (is_known && group->settings_serial == settings_serial(contacts))
         return;
     config_entry_decode(entry, &config);
-    contacts_add_config(contacts, &config, group);
+    if (!is_known) {
+        contacts_add_config(contacts, &config, group);
+        return;
+    }
+    group->neighbours = find_neighbours(contacts, &config);
+    group->settings_serial = settings_serial(contacts);
 }
 
 void contacts_add_host(struct contacts *contacts, const struct host_id *id, const char *address)

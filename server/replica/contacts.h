@@ -83,6 +83,7 @@ struct contact_group {
     struct code code;
     bool has_self;
     struct voters neighbours; /* members on this host's machine */
+    uint64_t settings_serial; /* of the settings that have named the machines */
     struct voters gone;       /* members that a rescue has declared gone; all others then stand for a quorum */
     uint16_t contacts[MEMBER_COUNT_MAX]; /* by member; CONTACT_NONE: the table is full, and it counts as silent */
 };
@@ -90,7 +91,8 @@ struct contact_group {
 /** Zero it, and set `self` and `final.slot_bytes`. */
 struct contacts {
     struct host_id self;
-    unsigned count; /* places that were ever used */
+    const struct cluster_settings *settings; /* set it for each renewal of the table; may be NULL */
+    unsigned count;                          /* places that were ever used */
     struct contact at[CONTACT_COUNT_MAX];
     struct shard_table final; /* of struct contact_group: the latest finalized configuration of each shard */
 };

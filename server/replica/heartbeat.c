@@ -86,6 +86,7 @@ static bool lacks_predecessor(const struct heartbeat *heartbeat)
 static void renew_contacts(struct heartbeat *heartbeat)
 {
     contacts_begin(&heartbeat->contacts);
+    heartbeat->contacts.settings = heartbeat->configs ? &heartbeat->configs->settings : NULL;
     heartbeat->has_old_contacts = heartbeat->fence && !fence_follow(heartbeat->fence, heartbeat->configs);
     if (heartbeat->has_old_contacts)
         return;

@@ -8,6 +8,7 @@
 #include "client/map/job.h"
 #include "core/base/check.h"
 #include "core/base/time_units.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "reconfig/placement/map_edit.h"
 #include "server/tasks/shard_moves.h"
@@ -34,6 +35,10 @@ struct rebalancer {
     struct task task;
     struct config config; /* the latest finalized one of the map's shard */
     int rank;             /* of this host among its members; -1: none */
+
+    struct cluster_settings settings; /* the host's copy */
+    struct map *map;                  /* the engine's, with the names of machines; may be NULL */
+    uint64_t named_serial;            /* of the settings that have these names */
 
     uint64_t heard_ns; /* of an earlier member; 0: the configuration is new */
     unsigned watched;  /* that member, or the next one to try */
@@ -74,6 +79,8 @@ static void fini(struct task *task)
     struct rebalancer *self = (struct rebalancer *)task;
     map_job_destroy(self->job, NULL, 0);
     shard_moves_fini(&self->moves);
+    cluster_settings_fini(&self->settings);
+    map_unref(self->map);
 }
 
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
@@ -84,6 +91,8 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     struct store_stats stats;
     task->wake_ns = 0;
     self->moves.context = task;
+    cluster_settings_fini(&self->settings);
+    self->settings = cluster_settings_ref(&configs->settings);
     if (final && !config_id_equal(final->id, self->config.id)) {
         config_entry_decode(final, &self->config);
         self->heard_ns = self->greeting_id = self->watched = 0;
@@ -286,11 +295,24 @@ static void report(struct rebalancer *self, const struct map *map, uint64_t now_
 
 /* ---------------------------------------------------------------- events */
 
-/* The engine has the host's copy of the map, or a later one (map_relay.c). */
+/* The engine has the host's copy of the map, or a later one (map_relay.c). Counted; NULL: no map, or no memory. */
+static struct map *named_map(struct rebalancer *self, struct client *client)
+{
+    struct map *map = client_map(client);
+    const bool is_same = map && self->map && self->map->encoded.at == map->encoded.at;
+    if (!is_same || self->named_serial != self->settings.serial) {
+        struct map *named = map ? map_with_machines(is_same ? self->map : map, &self->settings) : NULL;
+        map_unref(self->map);
+        self->map = named;
+        self->named_serial = self->settings.serial;
+    }
+    return map_ref(self->map);
+}
+
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct rebalancer *self = (struct rebalancer *)task;
-    struct map *map = map_ref(client_map(client));
+    struct map *map = named_map(self, client);
     if (!map) {
         task_wake_at(task, self->rank >= 0 ? now_ns + TASK_RETRY_NS : UINT64_MAX);
         return;

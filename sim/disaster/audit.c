@@ -338,7 +338,7 @@ static void check_machines(const struct audit *audit, const struct shard *shard,
 static void check_domains(const struct audit *audit, const struct shard *shard, const struct shard_health *health)
 {
     const struct sim *sim = audit->sim;
-    const int tolerance = machine_health_of_shard(shard, health).spare_count;
+    const int tolerance = machine_health_of_shard(audit->status.view.shards.map, shard, health).spare_count;
     char claim[64];
     if (tolerance <= 0 || is_outdated(audit, shard))
         return;

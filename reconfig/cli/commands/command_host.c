@@ -1,5 +1,6 @@
 /* areg-reconfig host: adds, removes, changes and lists the hosts of the map. "host move" is a form of apply. */
 #include "core/cli/table.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
@@ -21,8 +22,9 @@ static enum exit_code read_hosts(const char *const *texts, struct host_command *
     char why[CHANGE_WHY_BYTES];
     if (command->host_count == 0)
         return call_fail_usage(call, "a host is missing; usage: areg-reconfig %s", command_host.synopsis);
-    if (command->verb == EDIT_HOST_SET && !command->flags->rack && command->flags->weight == NOT_GIVEN)
-        return call_fail_usage(call, "host set needs --rack or --weight");
+    if (command->verb == EDIT_HOST_SET && !command->flags->rack && !command->flags->machine &&
+        command->flags->weight == NOT_GIVEN)
+        return call_fail_usage(call, "host set needs --rack, --machine or --weight");
     if (command->verb == EDIT_HOST_ADD && command->flags->weight == 0)
         return call_fail_usage(call, "host add needs a --weight above 0");
     for (unsigned i = 0; i < command->host_count; i++) {
@@ -48,6 +50,7 @@ struct host_row {
     char used[UNITS_TEXT_BYTES];
     char capacity[UNITS_TEXT_BYTES];
     char state[32];
+    char machine[ADDRESS_BYTES_MAX + 1];
 };
 
 static unsigned count_slots(const struct map *map, unsigned host)
@@ -60,6 +63,9 @@ static unsigned count_slots(const struct map *map, unsigned host)
 
 static void print_hosts(const struct map *map, const struct cluster_view *view)
 {
+    bool has_names = false; /* Otherwise the addresses show the machines. */
+    for (unsigned i = 0; i < map->host_count; i++)
+        has_names |= map->hosts[i].machine[0] != 0;
     struct column columns[] = {{"host", -1, offsetof(struct host_row, id)},
                                {"address", -1, offsetof(struct host_row, address)},
                                {"rack", -1, offsetof(struct host_row, rack)},
@@ -68,6 +74,7 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
                                {"used", 1, offsetof(struct host_row, used)},
                                {"capacity", 1, offsetof(struct host_row, capacity)},
                                {"state", -1, offsetof(struct host_row, state)},
+                               {has_names ? "machine" : NULL, -1, offsetof(struct host_row, machine)},
                                {0}};
     struct host_row rows[HOST_COUNT_MAX];
     table_fit(columns, NULL);
@@ -78,6 +85,8 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
         *row = (struct host_row){.id = host->id, .used = "-", .capacity = "-"};
         memcpy(row->address, host->address, sizeof row->address);
         snprintf(row->rack, sizeof row->rack, "%s", host->rack[0] ? host->rack : "-");
+        if (!host_machine(host, row->machine)[0])
+            snprintf(row->machine, sizeof row->machine, "-");
         snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
         snprintf(row->slots, sizeof row->slots, "%u", count_slots(map, i));
         const char *state = asked && asked->is_too_old ? "older release" : "down";
@@ -106,6 +115,7 @@ static void print_hosts_json(const struct map *map, const struct cluster_view *v
         json_string(&json, "id", host->id.text);
         json_string(&json, "address", host->address);
         json_string(&json, "rack", host->rack);
+        json_string(&json, "machine", host_machine(host, (char[ADDRESS_BYTES_MAX + 1]){0}));
         json_uint(&json, "weight", host->weight);
         json_uint(&json, "slots", count_slots(map, i));
         json_bool(&json, "up", asked && host_is_there(asked));
@@ -173,13 +183,14 @@ const struct command command_host = {
     .synopsis = "host add HOST@ADDRESS... | remove HOST... | set HOST... | move HOST@ADDRESS... | list",
     .summary = "add, remove, change, move and list hosts",
     .text =
-        "  add     spread the pools over more hosts, or rebuild a host that has lost its disk; the hosts must run\n"
+        "  add     spread the pools over more hosts, or rebuild a host that has lost its disk; the hosts must run.\n"
+        "          A removed host gets its address, rack, machine, weight and pools back, unless you give others\n"
         "  remove  move the data of these hosts, which may be down, to the others\n"
-        "  set     give hosts another --rack (\"\": none) or --weight (0: no data)\n"
+        "  set     give hosts another --rack (\"\": none), --machine (\"\": by the address) or --weight (0: no data)\n"
         "  move    store new addresses of hosts that already run there, with their data. If the other hosts are no\n"
         "          quorum, first restart every host with the setting moved. Words of plan may follow, for a member\n"
         "          that is gone\n"
-        "  list    show racks, weights, slots and space\n\n"
+        "  list    show racks, machines, weights, slots and space\n\n"
         "Clients go on reading and writing, and the codes stay. Put \"plan\" before a command to see what it would "
         "do.\n"
         "The first add, remove or set founds the map. With a map, hosts complete the work also after Ctrl-C;\n"

@@ -1,6 +1,6 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
 #include "core/cli/table.h"
-#include "core/cluster/address.h"
+#include "core/cluster/domains.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
@@ -204,7 +204,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     pools_print(to, &status->next, call->flags.verbose);
     rebalancing_print(to, view);
     if (!admin->pool_name)
-        rebuild_print(to, view);
+        rebuild_print(to, view, &status->awaited);
     fputc('\n', to);
     findings_print_warnings(to, admin->inquiry->cluster, view);
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
@@ -282,7 +282,7 @@ static void print_host_json(struct json_writer *json, const struct cluster_view 
     print_facts_json(json, view, host, &findings);
     json_bool(json, "nearly_full", host_is_nearly_full(host));
     json_string(json, "rack", mapped ? mapped->rack : "");
-    json_string(json, "machine", address_machine(host->address, machine));
+    json_string(json, "machine", map_machine_of(view->shards.map, &host->id, host->address, machine));
     json_uint(json, "slots", slots.count);
     json_uint(json, "wanted_slots", slots.wanted_count);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
@@ -309,7 +309,7 @@ static void print_shard_json(struct json_writer *json, const char *name, const s
     json_bool(json, "can_write", health.write_spare_count >= 0);
     json_int(json, "read_tolerance", health.read_spare_count);
     json_int(json, "write_tolerance", health.write_spare_count);
-    json_int(json, "machine_tolerance", machine_health_of_shard(shard, &health).spare_count);
+    json_int(json, "machine_tolerance", machine_health_of_shard(view->shards.map, shard, &health).spare_count);
     json_string(json, "change", change_state_name(health.change));
     json_bool(json, "has_lost_values", health.has_lost_values);
     print_members_json(json, "lacking", &shard->current, health.current.lacking);
@@ -350,7 +350,7 @@ static void print_json_status(const struct admin *admin, const struct cluster_st
     print_map_json(&json, view);
     pools_print_json(&json, view);
     if (!admin->pool_name)
-        rebuild_print_json(&json, "auto_rebuild", view);
+        rebuild_print_json(&json, "auto_rebuild", view, &status->awaited);
     census_print_json(&json, view, &status->census);
     print_security_json(&json, status);
     open_restore_print_json(&json, restore);

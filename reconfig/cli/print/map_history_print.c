@@ -1,5 +1,6 @@
 #include "reconfig/cli/print/map_history_print.h"
 
+#include "core/cluster/removed_hosts.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
@@ -73,6 +74,22 @@ void map_history_print(const struct map_history *history, struct json_writer *js
 
 /* ---------------------------------------------------------------- settings */
 
+/* The records of removed hosts only repeat what the history of the map shows. */
+static bool next_shown(struct settings_changes *changes, struct settings_field *field)
+{
+    while (settings_changes_next(changes, field))
+        if (!settings_field_is_removed_host(field))
+            return true;
+    return false;
+}
+
+static bool changes_only_records(struct settings_changes changes)
+{
+    struct settings_changes all = changes;
+    struct settings_field field;
+    return settings_changes_next(&all, &field) && !next_shown(&changes, &field);
+}
+
 void settings_changes_print(struct settings_changes changes)
 {
     char text[SETTINGS_CHANGE_TEXT_BYTES];
@@ -85,7 +102,7 @@ static void print_settings_text(struct settings_changes changes)
     char time[TIME_TEXT_BYTES];
     char text[SETTINGS_CHANGE_TEXT_BYTES];
     printf("settings %-4" PRIu64 " %-20s  ", changes.to->serial, print_time(changes.to->time_ns, time));
-    for (struct settings_field field; settings_changes_next(&changes, &field); fputs("; ", stdout))
+    for (struct settings_field field; next_shown(&changes, &field); fputs("; ", stdout))
         print_text(stdout, settings_change_print(&field, text));
     fputs("by ", stdout);
     print_text(stdout, changes.to->author);
@@ -97,7 +114,7 @@ static void print_settings_text(struct settings_changes changes)
 void settings_changes_print_json(struct json_writer *json, const char *name, struct settings_changes changes)
 {
     json_begin_array(json, name);
-    for (struct settings_field field; settings_changes_next(&changes, &field);) {
+    for (struct settings_field field; next_shown(&changes, &field);) {
         json_begin_object(json, NULL);
         json_text(json, "name", field.name);
         if (field.scope == SCOPE_POOL || field.scope == SCOPE_HOST)
@@ -128,9 +145,11 @@ void settings_history_print(const struct settings_history *history, struct json_
     for (unsigned i = history->count; i-- > 0;) {
         const struct settings_changes changes = {.from = i + 1 < history->count ? &history->at[i + 1] : &none,
                                                  .to = &history->at[i]};
-        if (changes.to->serial > 0 && json)
+        if (changes.to->serial == 0 || changes_only_records(changes))
+            continue;
+        if (json)
             print_settings_json(json, changes);
-        else if (changes.to->serial > 0)
+        else
             print_settings_text(changes);
     }
     if (json)

@@ -67,8 +67,8 @@ static void compare_hosts(struct list *list, const struct map_host *old, const s
         return;
     }
     if (!old || old->is_leaving) {
-        add(list, "adds %s at %s, weight %" PRIu32 "%s%s", id, new->address, new->weight, new->rack[0] ? ", rack " : "",
-            new->rack);
+        add(list, "adds %s at %s, weight %" PRIu32 "%s%s%s%s", id, new->address, new->weight,
+            new->rack[0] ? ", rack " : "", new->rack, new->machine[0] ? ", machine " : "", new->machine);
         return;
     }
     if (strcmp(old->address, new->address) != 0)
@@ -77,6 +77,8 @@ static void compare_hosts(struct list *list, const struct map_host *old, const s
         add(list, "rebuilds %s", id);
     if (strcmp(old->rack, new->rack) != 0)
         add(list, "puts %s in %s%s", id, new->rack[0] ? "rack " : "no rack", new->rack);
+    if (strcmp(old->machine, new->machine) != 0)
+        add(list, "puts %s on %s%s", id, new->machine[0] ? "machine " : "the machine of its address", new->machine);
     if (old->weight != new->weight)
         add(list, "gives %s the weight %" PRIu32 ", instead of %" PRIu32, id, new->weight, old->weight);
 }

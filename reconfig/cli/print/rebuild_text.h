@@ -3,12 +3,13 @@
 #define RECONFIG_CLI_PRINT_REBUILD_TEXT_H
 
 #include "core/text/json_writer.h"
-#include "reconfig/health/view.h"
+#include "reconfig/health/awaited.h"
 
 #include <stdio.h>
 
 /** Nothing if it is off, and has done nothing. */
-void rebuild_print(FILE *to, const struct cluster_view *view);
-void rebuild_print_json(struct json_writer *json, const char *name, const struct cluster_view *view);
+void rebuild_print(FILE *to, const struct cluster_view *view, const struct awaited_hosts *awaited);
+void rebuild_print_json(struct json_writer *json, const char *name, const struct cluster_view *view,
+                        const struct awaited_hosts *awaited);
 
 #endif

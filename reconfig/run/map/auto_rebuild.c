@@ -7,7 +7,9 @@
 #include "reconfig/run/map/founding.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/recovery/rescue_advice.h"
+#include "reconfig/run/settings_access.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 struct setting {
@@ -68,4 +70,18 @@ enum exit_code auto_rebuild_set(struct admin *admin, uint32_t after_s)
     code = outcome.error ? admin_fail_write(admin, &outcome) : EXIT_CODE_OK;
     map_unref(outcome.map);
     return code;
+}
+
+static enum areg_error put_machine_time(struct cluster_settings *settings, const void *arg)
+{
+    const uint32_t *after_s = arg;
+    struct settings_field field = settings_field_of(FIELD_REBUILD_MACHINE_S);
+    if (*after_s > 0)
+        snprintf(field.value, sizeof field.value, "%" PRIu32, *after_s);
+    return cluster_settings_put(settings, &field);
+}
+
+enum exit_code auto_rebuild_set_machine(const struct admin *admin, uint32_t after_s)
+{
+    return admin_edit_settings(admin, (struct settings_edit){.change = put_machine_time, .arg = &after_s});
 }

@@ -223,11 +223,15 @@ static void advise_on_racks(struct change_estimate *estimate, const struct map_p
     }
 }
 
-static bool has_new_racks(const struct change_estimate *estimate)
+static bool has_new_domains(const struct change_estimate *estimate, const struct map_pool *pool)
 {
-    for (unsigned i = 0; i < estimate->before->host_count; i++)
-        if (strcmp(estimate->before->hosts[i].rack, estimate->after->hosts[i].rack) != 0)
+    for (unsigned i = 0; i < estimate->before->host_count; i++) {
+        const struct map_host *before = &estimate->before->hosts[i];
+        const struct map_host *after = &estimate->after->hosts[i];
+        if ((pool->is_on_all && strcmp(before->rack, after->rack) != 0) ||
+            (map_pool_may_use(estimate->after, pool, i) && strcmp(before->machine, after->machine) != 0))
             return true;
+    }
     return false;
 }
 
@@ -266,7 +270,7 @@ static void advise_on_pool(struct change_estimate *estimate, const struct map_po
     advise_on_code(estimate, pool);
     if (has_grown && !pool->is_on_all && !change_estimate_has_pool(estimate, pool))
         note(estimate, "pool %s keeps its hosts; to spread it, run: areg-reconfig pool set %s --on all", name, name);
-    if (change_estimate_has_pool(estimate, pool) || (pool->is_on_all && has_new_racks(estimate)))
+    if (change_estimate_has_pool(estimate, pool) || has_new_domains(estimate, pool))
         advise_on_racks(estimate, pool);
     if (!change_estimate_has_pool(estimate, pool) && !(has_grown && pool->is_on_all))
         return;

@@ -9,6 +9,7 @@
 #include "reconfig/run/change/forecast.h"
 #include "reconfig/run/change/preview.h"
 #include "reconfig/run/checks.h"
+#include "reconfig/run/map/edit_settings.h"
 #include "reconfig/run/map/follow.h"
 #include "reconfig/run/map/founding.h"
 #include "reconfig/run/map_access.h"
@@ -31,35 +32,30 @@ static bool is_newcomer(const struct edit *edit, const struct host_id *id)
     return false;
 }
 
-/* Otherwise a further disk would count as a rack of its own, and crowd its machine. */
-static void take_rack_of_machine(const struct map *map, struct map_host *host)
-{
-    char machines[2][ADDRESS_BYTES_MAX + 1];
-    if (!address_machine(host->address, machines[0])[0])
-        return;
-    for (const struct map_host *other = map->hosts; other < map->hosts + map->host_count && !host->rack[0]; other++)
-        if (strcmp(address_machine(other->address, machines[1]), machines[0]) == 0)
-            memcpy(host->rack, other->rack, sizeof host->rack);
-}
-
 /* Fill in what the command has left out. */
 static enum exit_code complete_newcomer(const struct edit *edit, struct map_host *host)
 {
     const struct cluster *cluster = edit->admin->inquiry->cluster;
     const int known = map_host_index(edit->base, &host->id);
     const int first = cluster_host_index(cluster, &host->id);
-    if (!host->address[0] && known < 0 && first < 0)
+    struct removed_host removed;
+    const bool was_removed = removed_host_find(&edit->view.settings, edit->base, &host->id, &removed);
+    const bool is_recalled = was_removed && edit->recalls_hosts;
+    const char *address = was_removed ? removed.host.address : first >= 0 ? cluster->hosts[first].address : "";
+    if (!host->address[0])
+        snprintf(host->address, sizeof host->address, "%s", known >= 0 ? edit->base->hosts[known].address : address);
+    if (!host->address[0])
         return admin_fail_with(edit->admin, EXIT_CODE_REFUSED, "the address of %s is missing: give %s@tcp://HOST:PORT",
                                host->id.text, host->id.text);
-    if (!host->address[0])
-        memcpy(host->address, known >= 0 ? edit->base->hosts[known].address : cluster->hosts[first].address,
-               sizeof host->address);
-    if (!host->rack[0] && known < 0 && first >= 0)
-        memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
-    if (!host->rack[0] && known < 0)
-        take_rack_of_machine(edit->base, host);
-    if (host->weight == 0 && known >= 0)
-        host->weight = edit->made.map->hosts[known].weight;
+    host_name_machine(host, &edit->view.settings);
+    if (edit->flags->machine)
+        snprintf(host->machine, sizeof host->machine, "%s", edit->flags->machine);
+    if (!host->rack[0] && known < 0 && (is_recalled || first >= 0))
+        memcpy(host->rack, is_recalled ? removed.host.rack : cluster->hosts[first].rack, sizeof host->rack);
+    if ((!host->rack[0] || is_recalled) && known < 0)
+        host_take_rack_of_machine(host, edit->base);
+    if (host->weight == 0 && (is_recalled || known >= 0))
+        host->weight = is_recalled ? removed.host.weight : edit->made.map->hosts[known].weight;
     if (address_scope(host->address) == ADDRESS_LOOPBACK &&
         address_scope(edit->base->hosts[0].address) != ADDRESS_LOOPBACK)
         admin_say(edit->admin, PROPOSAL_LOCAL_FORMAT, host->id.text, host->address);
@@ -217,6 +213,8 @@ static enum exit_code prepare(struct edit *edit)
     if (!code && !edit->is_plan)
         code = hosts_check_admin(admin, edit->view.hosts, edit->view.host_count);
     if (!code)
+        code = edit_settings_read(edit);
+    if (!code)
         code = check_pool(edit);
     if (!code)
         code = make(edit, newcomers);
@@ -246,6 +244,7 @@ static void reset(struct edit *edit)
     proposal_fini(&edit->proposal);
     map_edit_fini(&edit->made);
     edit->made.short_pool = NULL;
+    edit->given_up_count = 0;
     view_drop(&edit->view);
     map_unref(edit->base);
     edit->base = NULL;
@@ -347,8 +346,10 @@ static enum exit_code carry_out(struct edit *edit, bool *is_again)
         (struct map_job_options){.goal = creates ? MAP_CREATE_POOL : MAP_WRITE, .base = edit->base, .edited = edited});
     enum exit_code code = EXIT_CODE_OK;
     *is_again = written.error == AREG_ESTALE && !written.is_written && !edit->is_once;
-    if (!written.error)
+    if (!written.error) {
+        edit_settings_complete(edit);
         admin->console->show_estimate(admin, &edit->estimate);
+    }
     if (!written.error)
         code = await_hosts(edit, written.map);
     else if (creates && written.is_written)
@@ -377,7 +378,7 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
     if (code)
         return code;
     CHECK(edit->base != NULL);
-    const bool has_effect = map_edit_has_effect(&edit->made);
+    const bool has_effect = map_edit_has_effect(&edit->made) || edit_renames_machines(edit);
     if (!has_effect && edit->needs_effect && (edit->is_plan || is_known_to_hosts(edit)))
         return admin_fail_with(
             admin, EXIT_CODE_REFUSED,
@@ -388,6 +389,9 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
     if (code)
         return code;
     if (!has_effect) {
+        code = edit_settings_write(edit);
+        if (code)
+            return code;
         admin_say(admin, "the cluster already has this change");
         if (!is_known_to_hosts(edit)) /* After a failure, the rebalancer spreads the map later. */
             map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ, .spreads = true}).map);
@@ -399,6 +403,8 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         return code;
     }
     code = edit->newcomer_count > 0 ? check_reach(edit) : EXIT_CODE_OK;
+    if (!code)
+        code = edit_settings_write(edit);
     return code ? code : carry_out(edit, is_again);
 }
 

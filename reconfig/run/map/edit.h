@@ -18,6 +18,7 @@ struct edit {
     bool needs_effect;     /* an edit that changes nothing is refused */
     bool is_once;          /* an edit by another admin is a conflict; otherwise the edit is made anew */
     bool keeps_domains;    /* it is refused if the pool `pool_name` would stop tolerating a lost rack or machine */
+    bool recalls_hosts;    /* newcomers that were removed earlier get their rack and weight back */
     const char *pool_name; /* the one pool that it changes; NULL: any */
     /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);
@@ -31,6 +32,8 @@ struct edit {
     struct map_host newcomers[HOST_COUNT_MAX]; /* `named`, with addresses, weights and incarnations */
     struct map *base;                          /* from admin_survey() */
     struct map_edit made;
+    unsigned given_up_count;
+    struct host_id given_up[REMOVED_COUNT_MAX]; /* by make(): hosts that have left, and must not return by themselves */
     struct cluster_view view;
     struct change_estimate estimate;
     struct proposal proposal; /* with `is_apply` */

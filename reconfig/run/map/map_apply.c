@@ -1,5 +1,6 @@
 #include "reconfig/run/map/map_apply.h"
 
+#include "core/cluster/domains.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/plan/map_change.h"
 #include "reconfig/run/map/map_history.h"
@@ -52,7 +53,23 @@ enum exit_code map_apply(struct edit *edit, const struct change *change)
 struct undo {
     const struct map *present;
     const struct map *earlier; /* the latest one that wants something else */
+    const struct settings_undo *settings;
 };
+
+/* One command may have renamed machines, and moved slots for that. */
+static bool restore_machines(struct map_edit *made, const struct undo *undo)
+{
+    bool is_made = true;
+    for (unsigned i = 0; i < made->map->host_count && is_made; i++) {
+        struct map_host before = made->map->hosts[i];
+        struct map_host after = before;
+        host_name_machine(&before, &undo->settings->before);
+        host_name_machine(&after, &undo->settings->after);
+        if (strcmp(before.machine, after.machine) != 0 && map_host_index(undo->earlier, &before.id) >= 0)
+            is_made = map_edit_set_machine(made, &before.id, before.machine);
+    }
+    return is_made;
+}
 
 /* The base may be later than `present`, because the rebalancer takes hosts that have left out of the map. */
 static enum exit_code make_undo(struct edit *edit)
@@ -63,6 +80,7 @@ static enum exit_code make_undo(struct edit *edit)
     bool is_made = true;
     for (unsigned i = 0; i < edit->newcomer_count && is_made; i++)
         is_made = map_edit_add_host(&edit->made, &edit->newcomers[i]);
+    is_made = is_made && (edit->pool_name || restore_machines(&edit->made, undo));
     return edit_verdict(edit, is_made && map_change_undo(&edit->made, undo->earlier, edit->pool_name));
 }
 
@@ -89,6 +107,7 @@ enum exit_code map_undo(struct edit *edit)
     while (age < history.count && maps_want_alike(history.at[0], history.at[age], edit->pool_name))
         age++;
     struct settings_undo settings = {.map_serial = age < history.count ? history.at[age - 1]->serial : 0,
+                                     .map_time_ns = age < history.count ? history.at[age - 1]->time_ns : 0,
                                      .pool_name = edit->pool_name,
                                      .reason = edit->flags->reason,
                                      .is_plan = edit->is_plan};
@@ -98,7 +117,7 @@ enum exit_code map_undo(struct edit *edit)
         return code;
     }
     if (age < history.count)
-        code = run_undo(edit, &(struct undo){history.at[0], history.at[age]});
+        code = run_undo(edit, &(struct undo){history.at[0], history.at[age], &settings});
     else if (history.last.error)
         code = admin_fail_with(edit->admin, exit_code_of(history.last.error), "cannot read the maps: %s",
                                history.last.detail);
@@ -106,6 +125,8 @@ enum exit_code map_undo(struct edit *edit)
         code = admin_fail_with(
             edit->admin, EXIT_CODE_NOT_FOUND,
             "nothing to undo: the maps in areg-reconfig history show no change; describe the change instead");
+    cluster_settings_fini(&settings.before);
+    cluster_settings_fini(&settings.after);
     map_history_fini(&history);
     return code;
 }

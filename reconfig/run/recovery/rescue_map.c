@@ -3,6 +3,7 @@
 #include "client/engine/moved.h"
 #include "core/base/check.h"
 #include "core/base/minmax.h"
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
 #include "core/level.h"
 #include "core/text/append.h"
@@ -69,6 +70,8 @@ static bool make_edit(const struct rescue_map *rescue, const struct map *base, s
     const struct cluster_view *view = rescue->view;
     bool is_possible = map_edit_begin(edit, base);
     edit->is_forced = true;
+    if (is_possible)
+        map_name_machines(edit->map, &view->settings);
     for (unsigned i = 0; i < base->host_count && is_possible; i++) {
         const struct map_host *host = &base->hosts[i];
         const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);

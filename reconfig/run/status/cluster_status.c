@@ -57,7 +57,7 @@ bool view_is_spare_host(const struct cluster_view *view, unsigned index)
         if (!records[i].is_removed && records[i].grant.role == ROLE_HOST &&
             strcmp(records[i].name, records[index].name) == 0)
             return false;
-    if (!host_id_parse(records[index].name, &id))
+    if (!host_id_parse(records[index].name, &id) || awaited_hosts_have(view, &id))
         return false;
     const struct host_asked *host = hosts_find(view->hosts, view->host_count, &id);
     return !host || (host->membership_count == 0 && !view_find_in_map(view, host));
@@ -95,5 +95,6 @@ enum exit_code cluster_status_take(struct admin *admin, struct cluster_status *s
     status->late_host = find_late_host(view);
     census_take(view, &status->census);
     next_step_take(view, admin->pool_name, &status->next);
-    return EXIT_CODE_OK;
+    return admin->pool_name ? EXIT_CODE_OK
+                            : admin_fail(admin, awaited_hosts_ask(admin->inquiry, view, &status->awaited));
 }

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_RUN_STATUS_CLUSTER_STATUS_H
 #define RECONFIG_RUN_STATUS_CLUSTER_STATUS_H
 
+#include "reconfig/health/awaited.h"
 #include "reconfig/health/census.h"
 #include "reconfig/health/health.h"
 #include "reconfig/run/admin.h"
@@ -14,6 +15,7 @@ struct cluster_status {
     enum health health;
     struct census census;
     struct next_step next;
+    struct awaited_hosts awaited;
 
     enum exposure exposure;
     unsigned adrift_count;
@@ -26,7 +28,8 @@ enum exit_code cluster_status_take(struct admin *admin, struct cluster_status *s
 
 /** The host's entry in the founded map, or NULL. */
 const struct map_host *view_find_in_map(const struct cluster_view *view, const struct host_asked *host);
-/** Whether this record of `view->list` is the first host key with its name, and no member has that name. */
+/** Whether this record of `view->list` is the first host key with its name, and no member or awaited host has that
+ * name. */
 bool view_is_spare_host(const struct cluster_view *view, unsigned index);
 
 #endif

@@ -1,6 +1,6 @@
 #include "reconfig/run/status/stop_check.h"
 
-#include "core/cluster/address.h"
+#include "core/cluster/domains.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/health/settle.h"
 #include "reconfig/run/checks.h"
@@ -50,7 +50,8 @@ static enum exit_code add_hosts_of_machine(const struct admin *admin, struct sto
     char machine[ADDRESS_BYTES_MAX + 1];
     bool is_found = false;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!address_machine(host->address, machine)[0] || strcmp(machine, check->machine) != 0)
+        if (!map_machine_of(view->shards.map, &host->id, host->address, machine)[0] ||
+            strcmp(machine, check->machine) != 0)
             continue;
         unsigned i = 0;
         while (i < check->id_count && !host_id_equal(&check->ids[i], &host->id))
@@ -61,8 +62,7 @@ static enum exit_code add_hosts_of_machine(const struct admin *admin, struct sto
     }
     return is_found ? EXIT_CODE_OK
                     : admin_fail_with(admin, EXIT_CODE_NOT_FOUND,
-                                      "no member is on machine \"%s\"; give the name in its hosts' addresses, in "
-                                      "lower case. A loopback address has no machine",
+                                      "no member is on machine \"%s\"; see the machines in: areg-reconfig host list",
                                       check->machine);
 }
 

@@ -126,6 +126,64 @@ class Machines(unittest.TestCase):
         self.assertIn(b"would stop pool wide; that takes more machines, racks", cluster.reconfig("status").stdout)
 
 
+class NamedMachines(unittest.TestCase):
+    """Six hosts at loopback addresses, which count as on three machines."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(harness.Cluster(6, "ec:2+1", "named", shards=4, spare=False, sync="none",
+                                                         machines=3))
+
+    def run_admin(self, *words):
+        result = must(self.cluster.reconfig(*words))
+        return (result.stdout + result.stderr).decode()
+
+    def hosts(self, *names):
+        listed = json.loads(must(self.cluster.reconfig("host", "list", "--json")).stdout)["hosts"]
+        return {host["id"]: [host[name] for name in names] for host in listed}
+
+    def test_a_name_counts_like_that_of_an_address_and_undo_takes_it_back(self):
+        status = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)
+        machines = {host["id"]: host["machine"] for host in status["hosts"]}
+        self.assertEqual(list(machines.values()), ["m1", "m2", "m3"] * 2)
+        for shard in *status["shards"], status["map"]["shard"]:
+            self.assertEqual(shard["machine_tolerance"], 1)
+            self.assertEqual(len({machines[member["id"]] for member in shard["config"]["members"]}), 3)
+        self.run_admin("ok-to-stop", "--machine", "m1")
+        self.assertEqual(self.cluster.reconfig("host", "set", "s1", "--machine", "M 1").returncode, 2)
+
+        before = self.hosts("machine", "slots")
+        words = "host", "set", "s3", "s6", "--machine", "m1"
+        self.assertIn("does not tolerate the loss of machine", self.run_admin("plan", *words))
+        self.assertEqual(self.hosts("machine", "slots"), before)
+        self.run_admin(*words)
+        self.assertIn("warning: the loss of machine m", self.run_admin("status"))
+        self.assertEqual(self.cluster.reconfig("ok-to-stop", "--machine", "m1").returncode, 9)
+        self.run_admin("undo")
+        self.assertEqual(self.hosts("machine", "slots"), before)
+
+        self.assertIn("(a whole machine: 2 h)", self.run_admin("auto-rebuild", "30m"))
+        self.assertEqual(self.cluster.reconfig("auto-rebuild", "30m", "--machine-time", "20m").returncode, 2)
+        self.run_admin("auto-rebuild", "30m", "--machine-time", "5h")
+        self.assertIn("on, after 30 min (a whole machine: 5 h)", self.run_admin("status"))
+        self.assertIn("(a whole machine: 4 h)", self.run_admin("auto-rebuild", "1h", "--machine-time", "default"))
+
+    def test_a_removed_host_gets_its_rack_machine_weight_and_pools_back(self):
+        self.run_admin("host", "set", "s4", "--rack", "r7", "--weight", 77)
+        self.run_admin("pool", "create", "some", "--code", "repl:3", "--shards", 4, "--plain", "--on", "s1,s2,s3,s4")
+        before = self.hosts("address", "rack", "machine", "weight")
+        self.run_admin("host", "remove", "s4")
+        self.run_admin("host", "set", "s5", "--machine", "m2")  # an edit of the settings while s4 is away
+        self.assertIn("gets back: rack r7, machine m1, weight 77, pool some", self.run_admin("host", "add", "s4"))
+        self.assertEqual(self.hosts("address", "rack", "machine", "weight"), before)
+        self.assertNotIn("weight=", self.run_admin("history") + self.run_admin("history", "--json"))
+
+        self.run_admin("undo")
+        self.assertNotIn("s4", self.hosts())
+        self.assertIn("gets back: pool some", self.run_admin("host", "add", "s4", "--rack", "", "--machine", "m9",
+                                                             "--weight", 5))
+        self.assertEqual(self.hosts("rack", "machine", "weight")["s4"], ["", "m9", 5])
+
+
 def enter_network(machines=MACHINES):
     unshare = ["unshare", "--map-root-user", "--net", "--mount"]
     if not os.environ.get("AREG_TEST_OWN_NETWORK"):

@@ -5,6 +5,7 @@ import contextlib
 import json
 import time
 import unittest
+from collections.abc import Callable
 from typing import Any
 
 import harness
@@ -18,6 +19,20 @@ REMOVED = "areg_cluster_auto_rebuild_timestamp_seconds"
 
 def status(cluster: Any) -> Any:
     return json.loads(cluster.reconfig("status", "--json").stdout)
+
+
+def alert_times(cluster: Any, *ids: str) -> list[float]:
+    """The metric of the alert for a removal, from those of these hosts that judge the cluster."""
+    pages = [harness.scrape(cluster.metrics_addresses()[host]) for host in ids]
+    return [value for page in pages for name, value in page.items() if name.startswith(REMOVED)]
+
+
+def run_side_by_side(test: unittest.TestCase, *stories: Callable[[], None]) -> None:
+    """For stories whose clusters mostly wait."""
+    with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
+        for story, future in [(story, pool.submit(story)) for story in stories]:
+            with test.subTest(story.__name__):
+                future.result()
 
 
 class AutoRebuild(unittest.TestCase):
@@ -43,10 +58,9 @@ class AutoRebuild(unittest.TestCase):
             word = f"s2@{cluster.addresses['s2']}"
             self.assertIn(word, must(cluster.reconfig("status")).stdout.decode())
             self.assertRegex(must(cluster.reconfig("history")).stdout.decode(), "auto-rebuild.*s2")
-            pages = [address for host, address in cluster.metrics_addresses().items() if host != "s2"]
-            harness.wait_until(lambda: any(value > 0 for page in pages for name, value in harness.scrape(page).items()
-                                           if name.startswith(REMOVED)), 30, "the metric of the alert")  # fmt: skip
+            harness.wait_until(lambda: any(alert_times(cluster, "s1", "s3", "s4")), 30, "the metric of the alert")
             cluster.start_hosts("s2")
+            harness.wait_until(lambda: b"its old directory, and waits" in cluster.reconfig("status").stdout, 30, "s2")
             must(cluster.reconfig("host", "add", word))
             self.assertEqual([host["slots"] > 0 for host in status(cluster)["hosts"]], [True] * 8)
             load.wait_for_progress()
@@ -86,12 +100,7 @@ class AutoRebuild(unittest.TestCase):
             self.assert_nothing_moves(cluster, "room")
 
     def test_a_dead_host_is_replaced_but_nothing_moves_in_an_outage_or_without_room(self) -> None:
-        """The three clusters mostly wait, so they run side by side."""
-        stories = self.replace_a_dead_host, self.sit_out_an_outage, self.lack_the_room
-        with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
-            for story, future in [(story, pool.submit(story)) for story in stories]:
-                with self.subTest(story.__name__):
-                    future.result()
+        run_side_by_side(self, self.replace_a_dead_host, self.sit_out_an_outage, self.lack_the_room)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 """areg-reconfig auto-rebuild: the hosts rebuild one that runs, but whose disk has failed."""
 
-import concurrent.futures
 import contextlib
 import shutil
 import unittest
@@ -8,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-from changes.test_auto_rebuild import AFTER_SECONDS, status
+from changes.test_auto_rebuild import AFTER_SECONDS, alert_times, run_side_by_side, status
 from harness import must
 from tracing import hanging_commit
 
@@ -54,18 +53,27 @@ class FailedDisks(unittest.TestCase):
             shutil.rmtree(cluster.dir / "s1")
             cluster.start_hosts("s1")
 
+    def add_a_removed_host_on_its_new_disk(self) -> None:
+        with harness.Cluster(4, "ec:2+1", "rebuild-swapped", secure=True, shards=4, spare=False, sync="none",
+                             metrics=True) as cluster:
+            must(cluster.areg("put", "key", "value"))
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
+            cluster.kill("s1")
+            harness.wait_until(lambda: len(status(cluster)["hosts"]) == 3, 60, "s1 has left")
+            text = cluster.reconfig("status").stdout
+            self.assertIn(b"will add it again if it returns on a new disk", text)
+            self.assertNotIn(b"allow del", text)
+            shutil.rmtree(cluster.dir / "s1")
+            cluster.start_hosts("s1")
+            harness.wait_until(lambda: "added again: s1@" in "".join(map(cluster.log, cluster.ids)), 60, "s1 is back")
+            harness.wait_until(lambda: [host["slots"] for host in status(cluster)["hosts"]] == [3] * 4, 60, "its slots")
+            harness.wait_until(lambda: set(alert_times(cluster, "s2", "s3", "s4")) == {0}, 30, "the alert ends")
+            self.assertEqual(must(cluster.areg("get", "key")).stdout, b"value")
+
     def test_the_cluster_heals_without_a_command(self) -> None:
-        """The clusters mostly wait, so they run side by side."""
-        stories = (
-            self.replace_a_hanging_host,
-            self.replace_a_damaged_host,
-            self.replace_a_host_without_its_files,
-            self.rebuild_an_empty_host_in_place,
-        )
-        with concurrent.futures.ThreadPoolExecutor(len(stories)) as pool:
-            for story, future in [(story, pool.submit(story)) for story in stories]:
-                with self.subTest(story.__name__):
-                    future.result()
+        run_side_by_side(self, self.replace_a_hanging_host, self.replace_a_damaged_host,
+                         self.replace_a_host_without_its_files, self.rebuild_an_empty_host_in_place,
+                         self.add_a_removed_host_on_its_new_disk)
 
 
 if __name__ == "__main__":

@@ -35,7 +35,9 @@ static struct bench {
     struct rebuild_watch watch;
     uint64_t now_ns;
     enum areg_error write_error;
-    struct map *written; /* by the last round; or NULL */
+    enum areg_error settings_error;
+    struct cluster_settings settings; /* as the rounds have written them */
+    struct map *written;              /* by the last round; or NULL */
     char news[REBUILD_WHY_BYTES];
 } bench;
 
@@ -104,6 +106,8 @@ static inline int stop(void **state)
         map_edit_fini(&bench.edit);
     map_unref(bench.map);
     map_unref(bench.written);
+    cluster_settings_fini(&bench.settings);
+    cluster_settings_fini(&bench.view.settings);
     memset(&bench, 0, sizeof bench);
     return 0;
 }
@@ -184,6 +188,15 @@ static inline enum areg_error write_map(struct port *port, const struct map_job_
     return bench.write_error;
 }
 
+enum areg_error __wrap_settings_register_edit(const struct settings_register *to, const struct settings_edit *edit);
+enum areg_error __wrap_settings_register_edit(const struct settings_register *to, const struct settings_edit *edit)
+{
+    assert_ptr_equal(to->map, bench.map);
+    assert_null(bench.written);
+    memory_rest();
+    return bench.settings_error ? bench.settings_error : edit->change(&bench.settings, edit->arg);
+}
+
 /* Returns the hosts that this round tries to remove, as digits; and one that it rebuilds in place, from "a" on. */
 static inline const char *round_after(uint64_t pause_ns)
 {
@@ -231,7 +244,8 @@ static inline void expect_with_failed(const char *down, const char *failed, cons
     bench.watch = (struct rebuild_watch){0};
     snprintf(both, sizeof both, "%s%s", failed, down);
     assert_string_equal(round_after(0), "");
-    assert_string_equal(round_after(AFTER_S * SECOND), obstacle[0] ? "" : both);
+    const uint32_t after_s = outlook.dark.words[0] ? outlook.machine_after_s : AFTER_S;
+    assert_string_equal(round_after(after_s * SECOND), obstacle[0] ? "" : both);
 }
 
 static inline void expect(const char *down, const char *obstacle)

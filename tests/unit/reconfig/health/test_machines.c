@@ -25,7 +25,7 @@ static struct machine_health judge(void)
     struct machine_health all = {.spare_count = MEMBER_COUNT_MAX};
     for (const struct shard *shard = reported.shards; shard < reported.shards + REPORTED_SHARD_COUNT; shard++) {
         const struct shard_health health = shard_health(shard, reported.hosts, reported.view.host_count, NULL, 0);
-        machine_health_add(&all, shard, &health);
+        machine_health_add(&all, NULL, shard, &health);
     }
     return all;
 }
