@@ -64,7 +64,8 @@ class Machine:
     def boot(self) -> None:
         # systemd-nspawn sees only its own cgroup, and a /run of its own.
         boot = ('mount -t cgroup2 none /sys/fs/cgroup && mount -t tmpfs none /run && exec systemd-nspawn --quiet '
-                '--boot --register=no --keep-unit --link-journal=no --console=passive --network-bridge=br0 -D "$0" "$@"')
+                '--boot --register=no --keep-unit --link-journal=no --console=passive --network-bridge=br0 '
+                '-D "$0" "$@"')
         links = ["nsenter", f"--net={self.network}", "ip", "link"]
         harness.wait_until(lambda: f"vb-{self.name}@".encode() not in harness.run(links).stdout, 120,
                            f"the last boot of {self.name} has left the network")

@@ -66,7 +66,7 @@ static void print_installation(const struct key_change *change)
     char machine[ADDRESS_BYTES_MAX + 1];
     char file[WORD_BYTES];
     printf("listed the new key of %s. ", host->id.text);
-    if (address_scope(host->address) == ADDRESS_LOOPBACK) {
+    if (address_scope(host->address) == ADDRESS_LOOPBACK || !host_is_there(host)) {
         fputs("Copy this file over the host's key file (security.secret), and send the host SIGHUP:\n  ", stdout);
         escape_print_shell_word(stdout, change->path);
         putchar('\n');

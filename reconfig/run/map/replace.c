@@ -1,12 +1,12 @@
 #include "reconfig/run/map/replace.h"
 
+#include "core/base/minmax.h"
 #include "core/cluster/address.h"
 #include "reconfig/run/map/host_command.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 static unsigned long port_of(const char *address)
 {
@@ -17,7 +17,7 @@ static int compare_ports(const void *a, const void *b)
 {
     const unsigned long first = port_of(((const struct keyed_host *)a)->member.address);
     const unsigned long second = port_of(((const struct keyed_host *)b)->member.address);
-    return (first > second) - (first < second);
+    return u64_compare(first, second);
 }
 
 static enum exit_code find_old(const struct admin *admin, const struct map *map, const char *name,
@@ -29,7 +29,7 @@ static enum exit_code find_old(const struct admin *admin, const struct map *map,
     for (int i = 0; i < map->host_count; i++) {
         const struct map_host *host = &map->hosts[i];
         char machine[ADDRESS_BYTES_MAX + 1];
-        if (position >= 0 ? i != position : strcasecmp(address_machine(host->address, machine), name) != 0)
+        if (position >= 0 ? i != position : strcmp(address_machine(host->address, machine), name) != 0)
             continue;
         if (hosts->count == CHANGE_HOST_COUNT_MAX)
             return admin_fail_with(admin, EXIT_CODE_REFUSED, "%s has more than %d hosts; replace them one by one", name,
@@ -65,7 +65,7 @@ static enum exit_code check_address(const struct admin *admin, const struct map 
 {
     for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
         const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
-        if (strcasecmp(host->address, heir->address) != 0)
+        if (strcmp(host->address, heir->address) != 0)
             continue;
         if (!host_id_equal(&host->id, &heir->id))
             return admin_fail_with(admin, EXIT_CODE_REFUSED, "%s cannot take the address of %s, %s; give another port",

@@ -80,8 +80,8 @@ class Site(unittest.TestCase):
     def init(self, *flags, machine_count=3, disk_count=2):
         self.disk_list = ",".join(map(str, self.disks[:disk_count]))
         machines = [f"r{i}={machine}" for i, machine in enumerate(MACHINES[:machine_count])]
-        printed = self.run_command("init", "--transactional", "--shards", 4, "--disks", self.disk_list, "-o", self.setup,
-                                   "--metrics", "none", *flags, *machines)
+        printed = self.run_command("init", "--transactional", "--shards", 4, "--disks", self.disk_list,
+                                   "-o", self.setup, "--metrics", "none", *flags, *machines)
         self.assertNotIn("pool set", printed)
 
     def await_spreading(self, host_count):
@@ -117,7 +117,8 @@ class Disks(Site):
         self.run_command(*re.search(r"areg-reconfig (host add s7@\S+ s8@\S+)", printed)[1].split())
         self.await_health(lambda status: len(status["hosts"]) == 8)
         self.assert_values()
-        further = json.loads(self.run_command("init-host", "--disks", "/srv/c", MACHINES[0], "-o", self.setup, "--json"))
+        printed = self.run_command("init-host", "--disks", "/srv/c", MACHINES[0], "-o", self.setup, "--json")
+        further = json.loads(printed)
         self.assertEqual((further["id"], further["address"]), ("s9", f"tcp://{MACHINES[0]}:7602"))
 
     def test_a_host_exits_when_its_disk_is_gone_and_its_slots_have_moved(self):
@@ -140,6 +141,18 @@ class Disks(Site):
         self.start(*self.folders(6))
         self.await_spreading(6)
         self.assertIn("on, after 60 min", self.run_command("auto-rebuild"))
+
+    @harness.slow
+    def test_a_backup_is_restored_while_the_hosts_found_the_map(self):
+        self.begin()
+        must(self.site.areg("export", "-o", export := self.site.dir / "all.areg"))
+        self.lose(*self.hosts)
+        shutil.rmtree(self.setup)
+        self.init("--auto-rebuild", "1h")
+        self.start(*self.folders(1, 2, 3, 4, 5, 6))
+        self.run_command("restore", export, "--yes")
+        self.await_health(lambda status: len(status["hosts"]) == 6)
+        self.assert_values()
 
     @harness.slow
     def test_the_advice_for_a_rescue_names_the_allow_file_of_each_disk(self):

@@ -143,7 +143,8 @@ class Servers(unittest.TestCase):
                 return False
             text = self.admin.run("areg-reconfig status").stdout.decode()
             left = json.loads(self.admin.run("areg-reconfig progress --json").stdout)
-            return f"on {len(hosts)} hosts, tolerates the loss of 2 more, or of 1 machine" in text and not left["pending"]
+            claim = f"on {len(hosts)} hosts, tolerates the loss of 2 more, or of 1 machine"
+            return claim in text and not left["pending"]
 
         self.await_status(is_healthy, f"healthy with {len(hosts)} hosts")
 

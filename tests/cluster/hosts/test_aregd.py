@@ -117,7 +117,8 @@ class AregdTest(unittest.TestCase):
         with open(harness.SOURCE_DIR / "docs/reference/status.md", encoding="utf-8") as page:
             documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)
         # The other figures of security need a key; test_allow_list.py compares those.
-        self.assertEqual([name for name in documented if not re.match(r"security\.(?!state)|metrics_", name)], figures)
+        optional = r"security\.(?!state)|metrics_|mount$"
+        self.assertEqual([name for name in documented if not re.match(optional, name)], figures)
 
     def test_every_path_that_other_programs_read_has_a_row(self):
         rows = re.findall(r"^metric\t(\S+)", self.run_aregd("--describe").stdout, re.MULTILINE)
