@@ -181,7 +181,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[6 1 2 0 0 - 262144 f 9 t 7]",
         "[7 1 2 0 0 - 65536 9]",
         "[8 1 2 0 0 - -]",
-        "[8 1 2 0 1 #8192 - f 7]",
+        "[8 1 2 0 1 #8192 - f [0 9] 7]",
         "[17 1 2 5 0 - -]", /* the denial of an older release */
         "[3 1 2 5 0 - - 99]",
         "[20 1 2 0 0 - 262144 t 0]",
