@@ -14,7 +14,8 @@ struct replace_wish {
     bool has_port;       /* the new hosts have consecutive ports from that of `address`; otherwise the ports stay */
 };
 
-/** The new hosts, without keys, in the order of their ports. `map` and `view` are from admin_survey(). */
+/** The new hosts, also for removed ones, without keys, in the order of their ports. `map` and `view` are from
+ * admin_survey(). */
 enum exit_code replace_choose(const struct admin *admin, const struct map *map, const struct cluster_view *view,
                               const struct replace_wish *wish, struct keyed_hosts *hosts) MUST_USE;
 /** Put the new hosts into the map, unless it has them, and wait until they have their data. */

@@ -176,12 +176,13 @@ class Replace(Site):
             self.assertIn(f"{after[folder.name]['address']}/{key}", (self.setup / "admin/client.conf").read_text())
         self.assert_values()
 
-    def test_a_lost_machine_and_a_running_one_are_replaced_by_a_command_that_may_be_interrupted(self):
+    @harness.slow
+    def test_a_lost_machine_is_replaced_by_a_command_that_may_be_interrupted(self):
         self.begin()
         self.run_command("host", "set", "s3", "--weight", 7)
         before = self.listed_hosts()
         words = "replace", MACHINES[1], "-o", self.setup
-        self.assertIn("ok-to-stop s3", self.run_command(*words, code=REFUSED))
+        self.assertIn(f"ok-to-stop --machine {MACHINES[1]}", self.run_command(*words, code=REFUSED))
         self.lose(*self.folders(3, 4))
         self.assertIn("give --disks", self.run_command(*words[:2], "-o", self.site.dir, code=2))
         self.assertIn("enable --now aregd@s4\n", self.run_command(*words, "--no-wait", code=INCOMPLETE))
@@ -196,6 +197,9 @@ class Replace(Site):
         self.assert_replaced(before, folders, MACHINES[1])
         self.assertIn("replaced already", self.run_command(*words))
 
+    def test_a_running_machine_is_replaced_by_one_with_another_address(self):
+        self.begin()
+        before = self.listed_hosts()
         words = "replace", MACHINES[2], MACHINES[3], "-o", self.site.dir
         self.run_command(*words, "--no-wait", code=INCOMPLETE)
         folders = [self.site.dir / f"replace-{MACHINES[2]}" / name for name in ("s5", "s6")]
@@ -207,6 +211,19 @@ class Replace(Site):
         self.run_command(*words)
         self.lose(*self.folders(5, 6))
         self.assert_replaced(before, folders, MACHINES[3])
+
+    @harness.slow
+    def test_a_machine_is_replaced_after_the_automatic_rebuild_has_removed_one_of_its_hosts(self):
+        self.begin("--auto-rebuild", "10s")
+        self.run_command("host", "set", "s3", "--weight", 7)
+        self.lose(*self.folders(3))
+        self.await_health(lambda status: len(status["hosts"]) == 5)
+        command = self.begin_waiting("replace", MACHINES[1], MACHINES[3], "-o", self.setup)
+        folders = [self.setup / f"replace-{MACHINES[1]}" / name for name in ("s3", "s4")]
+        self.start(*folders)
+        must(harness.finish(command, SECONDS_MAX))
+        self.assert_replaced({}, folders, MACHINES[3])
+        self.assertEqual([self.listed_hosts()["s3"][field] for field in ("rack", "weight")], ["r1", 7])
 
     @harness.slow
     def test_the_host_of_one_disk_is_replaced_on_its_ports(self):
@@ -240,6 +257,7 @@ class Replace(Site):
             must(harness.finish(command, SECONDS_MAX))
             self.assert_replaced(before, [folder], "127.0.0.1")
 
+    @harness.slow
     def test_a_host_of_an_open_cluster_without_a_map_is_replaced(self):
         cluster = self.enterContext(harness.Cluster(hosts=3, code="repl:3", secure=False))
         must(cluster.areg("put", "key", "value"))
