@@ -314,6 +314,7 @@ struct sim_machine_counts {
     uint64_t judgements; /* rounds of the automatic rebuild */
     uint64_t removed;    /* hosts, by that rebuild */
     uint64_t in_place;
+    uint64_t returned;
     uint64_t without_member; /* changes that were finalized before all members had joined */
     uint64_t healed;         /* runs that needed no command after the faults */
     uint64_t held_up;        /* the others, in which `status` has named an obstacle */

@@ -187,9 +187,10 @@ static void print_machines(const struct sim_report *report, FILE *to)
             report->audits.machine_losses);
     fprintf(to,
             "rebuilds  rounds %" PRIu64 "; hosts removed %" PRIu64 ", rebuilt in place %" PRIu64
-            "; changes without a member %" PRIu64 "; runs healed %" PRIu64 ", left to the admin %" PRIu64 "\n",
-            counts->judgements, counts->removed, counts->in_place, counts->without_member, counts->healed,
-            counts->held_up);
+            ", added again %" PRIu64 "; changes without a member %" PRIu64 "; runs healed %" PRIu64
+            ", left to the admin %" PRIu64 "\n",
+            counts->judgements, counts->removed, counts->in_place, counts->returned, counts->without_member,
+            counts->healed, counts->held_up);
 }
 
 static void print_disasters(const struct sim_disasters *counts, FILE *to)
@@ -408,6 +409,7 @@ static void print_machines_json(struct json_writer *json, const struct sim_machi
     json_uint(json, "rounds", counts->judgements);
     json_uint(json, "hosts_removed", counts->removed);
     json_uint(json, "rebuilt_in_place", counts->in_place);
+    json_uint(json, "added_again", counts->returned);
     json_uint(json, "changes_without_member", counts->without_member);
     json_uint(json, "healed", counts->healed);
     json_uint(json, "left_to_admin", counts->held_up);

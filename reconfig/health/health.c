@@ -2,6 +2,7 @@
 
 #include "codec/codec.h"
 #include "core/base/minmax.h"
+#include "core/plant.h"
 #include "reconfig/health/lack.h"
 
 #include <string.h>
@@ -45,7 +46,10 @@ static const struct host_asked *find_serving(const struct evidence *evidence, co
         if (host_id_equal(id, &evidence->stopped[i]))
             return NULL;
     const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, id);
-    return member_state(config, member_index, host) == MEMBER_UP ? host : NULL;
+    const enum member_state state = member_state(config, member_index, host);
+    const bool is_trusted = (PLANTED(PLANT_STATUS_TRUSTS_HUNG) && state == MEMBER_STALLED) ||
+                            (PLANTED(PLANT_STATUS_TRUSTS_EMPTY) && state == MEMBER_SILENT);
+    return state == MEMBER_UP || is_trusted ? host : NULL;
 }
 
 /*
@@ -99,7 +103,7 @@ static struct config_health judge_members(const struct evidence *evidence, const
             voters_add(&health.full, i);
         if (host_is_restored(host, config))
             voters_add(&health.restored, i);
-        if (host_has_lost_files(host))
+        if (host_has_lost_files(host) && !PLANTED(PLANT_STATUS_TRUSTS_DELETED))
             voters_add(&health.fileless, i);
         /* Clients with the setting `moved` find the host, as we did. */
         if (!host->new_address && strcmp(host->address, config->members[i].address) != 0)

@@ -1,6 +1,7 @@
 #include "reconfig/health/machines.h"
 
 #include "core/cluster/domains.h"
+#include "core/plant.h"
 
 #include <string.h>
 
@@ -34,7 +35,7 @@ static void count_config(struct machine_health *health, const struct map *map, c
             if (voters_count(voters_common(machines[i], up)) > voters_count(largest))
                 largest = voters_common(machines[i], up);
         up = voters_minus(up, largest);
-        host_spare_count -= (int)voters_count(largest);
+        host_spare_count -= PLANTED(PLANT_STATUS_MACHINE_AS_HOST) ? 1 : (int)voters_count(largest);
     }
     if (spare_count < health->spare_count)
         health->spare_count = spare_count;

@@ -4,6 +4,7 @@
 #include "core/base/time_units.h"
 #include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
+#include "core/plant.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
 #include "reconfig/health/balance.h"
@@ -98,7 +99,9 @@ static struct rebuild_outlook sort_hosts(const struct cluster_view *view)
         const enum member_state state = state_at(view, i);
         if (map->hosts[i].weight == 0 || (state == MEMBER_UP && !has_lost_files(view, i)))
             continue;
-        const bool has_failed = state == MEMBER_UP || state == MEMBER_STALLED || state == MEMBER_FENCED;
+        const bool has_failed = state == MEMBER_UP ||
+                                (state == MEMBER_STALLED && !PLANTED(PLANT_REBUILD_SPARES_HUNG)) ||
+                                state == MEMBER_FENCED;
         if ((state == MEMBER_DOWN || state == MEMBER_STRANGER) && !host_set_has(&heard, i)) {
             host_set_add(&outlook.down, i);
             outlook.down_count++;
@@ -322,7 +325,8 @@ static bool keeps_tolerance(struct map_edit *edit)
     const struct map *edited = edit->map;
     char why[DOMAINS_WHY_BYTES];
     for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++)
-        if (map_pool_is_chosen(pool, NULL) && domains_become_fatal(edit->before, edited, pool, why))
+        if (map_pool_is_chosen(pool, NULL) && domains_become_fatal(edit->before, edited, pool, why) &&
+            !PLANTED(PLANT_REBUILD_IGNORES_DOMAINS))
             return map_edit_refuse(edit, "%s", why);
     return true;
 }
@@ -610,7 +614,7 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
     struct awaited_hosts awaited;
     news[0] = 0;
     /* After an outage, each host gets its whole time again. This host may be the one that was cut off. */
-    if (outlook.after_s == 0 || is_outage(view, outlook.obstacle)) {
+    if (outlook.after_s == 0 || (is_outage(view, outlook.obstacle) && !PLANTED(PLANT_REBUILD_IN_OUTAGE))) {
         watch->count = 0;
         return;
     }
@@ -621,7 +625,7 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
                          .down = outlook.down, .failed = outlook.failed},
                         .news = news};
     /* So does an empty host after its wait: an admin may be mounting one disk after the other. */
-    if (outlook.empty_count > 0 && !must_stay_empty(view, &outlook))
+    if (outlook.empty_count > 0 && (!must_stay_empty(view, &outlook) || PLANTED(PLANT_REBUILD_ALL_EMPTY)))
         step.round.empty = outlook.empty;
     step.due = rebuild_watch_note(watch, &step.round);
     /* New disks go first, because a removal may need their room. */

@@ -3,6 +3,7 @@
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
 #include "core/cluster/domains.h"
+#include "core/plant.h"
 
 enum { OUTAGE_SHARE = 4 }; /* more than a quarter of the hosts */
 
@@ -77,7 +78,8 @@ static bool note_host(const struct rebuild_watch *before, const struct rebuild_r
     const struct map_host *mapped = &round->view->shards.map->hosts[position];
     const struct host_asked *asked = hosts_find(round->view->hosts, round->view->host_count, &mapped->id);
     const struct watched_host *known = find_watched(before, &mapped->id);
-    *host = (struct watched_host){mapped->id, .since_ns = round->now_ns, .first_ns = round->now_ns};
+    *host = (struct watched_host){mapped->id, .since_ns = PLANTED(PLANT_REBUILD_TOO_EARLY) ? 0 : round->now_ns,
+                                  .first_ns = round->now_ns};
     if (host_set_has(&round->down, position) || host_set_has(&round->failed, position))
         host->state = WATCHED_LOST;
     else if (host_set_has(&round->empty, position))

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/cluster/domains.h"
+#include "core/plant.h"
 #include "reconfig/health/gaps.h"
 
 #include <inttypes.h>
@@ -355,7 +356,7 @@ static const char *find_fatal_rack(const struct map *map, const struct config *c
 const char *shards_fatal_rack(const struct shards *shards, const struct pool *pool)
 {
     const char *rack = domains_fatal_rack(shards->map, map_pool_of_shard(shards->map, pool->shard_first));
-    for (unsigned i = 0; i < pool->shard_count && !rack; i++) {
+    for (unsigned i = 0; i < pool->shard_count && !rack && !PLANTED(PLANT_STATUS_RACK_BY_MAP); i++) {
         const struct shard *shard = shards_find(shards, pool->shard_first + i);
         if (shard && shard->has_current)
             rack = find_fatal_rack(shards->map, &shard->current);

@@ -10,6 +10,7 @@
 #include "core/base/time_units.h"
 #include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
+#include "core/plant.h"
 #include "reconfig/placement/map_edit.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
@@ -178,7 +179,8 @@ static bool is_wanted(const struct map *map, unsigned position)
 /* When every shard is done, no configuration names a host that the map does not want, and none can be decided. */
 static bool has_left(const struct shard_moves *moves, unsigned position)
 {
-    return moves->map->hosts[position].is_leaving && moves->status.left_count == 0 && !is_wanted(moves->map, position);
+    return moves->map->hosts[position].is_leaving &&
+           (moves->status.left_count == 0 || PLANTED(PLANT_REBUILD_DROPS_HOST)) && !is_wanted(moves->map, position);
 }
 
 /* The map without what has ended; NULL: nothing has. It completes an admin's edit, so time, author and reason stay. */

@@ -33,8 +33,9 @@ struct sim_hardware {
 
     /* For rebuilds.c. */
     uint64_t trouble_begin_ns;
-    uint64_t trouble_end_ns; /* the last time at which it did not serve; 0: it always has */
-    uint64_t filled_ns;      /* the last time at which it did not run with an empty directory */
+    uint64_t trouble_end_ns;      /* the last time at which it did not serve; 0: it always has */
+    uint64_t removed_incarnation; /* the map's, when hosts removed it; 0: they have not, or it was added since */
+    uint64_t filled_ns;           /* the last time at which it did not run with an empty directory */
 };
 
 /** A fault of the hardware that has not ended. */

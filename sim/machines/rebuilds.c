@@ -206,6 +206,13 @@ static void check_cause(struct sim *sim, const struct map_host *host, const stru
         broken(sim, "cause", "an edit (%.200s) rebuilds %s, although %s", edited->reason, host->id.text, cause);
 }
 
+/* Whether hosts have removed the host, and it has had a new disk since. */
+static bool is_awaited(const struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    return host->hardware.removed_incarnation != 0 && host->hardware.removed_incarnation != host->incarnation;
+}
+
 void rebuilds_watch_edit(struct sim *sim, const struct map *base, const struct map *edited)
 {
     if (base->is_paused)
@@ -213,6 +220,11 @@ void rebuilds_watch_edit(struct sim *sim, const struct map *base, const struct m
     for (const struct map_host *host = base->hosts; host < base->hosts + base->host_count; host++)
         if (!(sim->nemesis.enabled & FAULTS_DECEPTIVE) && (is_removed(host, edited) || is_renewed(host, edited)))
             check_cause(sim, host, edited);
+    for (const struct map_host *host = edited->hosts; host < edited->hosts + edited->host_count; host++)
+        if (base->serial == sim->maps.latest->serial && map_host_index(base, &host->id) < 0 &&
+            !is_awaited(sim, host_of_id(sim, &host->id)))
+            broken(sim, "cause", "an edit (%.200s) adds %s, which an admin has removed, or which has its old disk",
+                   edited->reason, host->id.text);
     check_domains(sim, base, edited, DOMAIN_MACHINE);
     check_domains(sim, base, edited, DOMAIN_RACK);
 }
@@ -223,11 +235,19 @@ void rebuilds_watch_map(struct sim *sim, const struct map *before, const struct 
         return;
     if (map->host_count < before->host_count)
         rebuilds_check_copies(sim);
-    if (strncmp(map->author, REBUILD_AUTHOR, strlen(REBUILD_AUTHOR)) != 0)
+    const bool is_automatic = strncmp(map->author, REBUILD_AUTHOR, strlen(REBUILD_AUTHOR)) == 0;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
+        sim->report->machines.returned += is_automatic && map_host_index(before, &host->id) < 0;
+        if (!host->is_leaving)
+            sim->hosts[host_of_id(sim, &host->id)].hardware.removed_incarnation = 0;
+    }
+    if (!is_automatic)
         return;
     for (const struct map_host *host = before->hosts; host < before->hosts + before->host_count; host++) {
         sim->report->machines.removed += is_removed(host, map);
         sim->report->machines.in_place += is_renewed(host, map);
+        if (is_removed(host, map))
+            sim->hosts[host_of_id(sim, &host->id)].hardware.removed_incarnation = host->incarnation;
     }
     hardware_aim(sim);
 }
@@ -273,50 +293,78 @@ static bool is_promised(const struct sim *sim, const struct damage *damage)
     return !looks_like_outage(sim, damage);
 }
 
-/* Whether `status` says why the hosts are not rebuilt. `why` gets one reason. */
+/* Whether `status` says why the hosts are not rebuilt, or not added again. `why` gets one reason. */
 static bool is_explained(struct sim *sim, const struct damage *damage, char why[REBUILD_WHY_BYTES])
 {
     static struct cluster_status status;
     struct rebuild_outlook outlook = {0};
-    if (commands_status(sim, &status))
+    why[0] = 0;
+    if (commands_status(sim, &status)) {
         outlook = rebuild_outlook_of(&status.view);
+        rebuild_check_return(&status.view, &status.awaited, why);
+    }
     view_drop(&status.view);
+    if (damage->count == 0)
+        return why[0];
     snprintf(why, REBUILD_WHY_BYTES, "%s", outlook.obstacle[0] ? outlook.obstacle : outlook.empty_obstacle);
     return (damage->empty_count == 0 || outlook.empty_obstacle[0]) &&
            (damage->empty_count == damage->count || outlook.obstacle[0]);
 }
 
+/* A removed host that runs on a sound new disk; PROCESS_NONE: there is none. */
+static uint32_t find_returned(const struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const struct sim_hardware *hardware = &sim->hosts[i].hardware;
+        if (is_awaited(sim, i) && host_is_up(sim, i) && !hardware->is_hung && !hardware->has_lost_files)
+            return i;
+    }
+    return PROCESS_NONE;
+}
+
+/* Returns whether the cluster needs its admin. Otherwise it must have healed when it `is_late`. */
+static bool is_held_up(struct sim *sim, const struct damage *damage, uint32_t waiting, bool is_late)
+{
+    char why[REBUILD_WHY_BYTES];
+    const bool is_excused = !is_promised(sim, damage);
+    if (!is_excused && !is_late)
+        return false;
+    if (is_explained(sim, damage, why) && is_excused) {
+        trace_note(sim, "the cluster needs its admin: %s", why);
+        return true;
+    }
+    if (is_late)
+        broken(sim, "heal", "%s is not %s after %llu s without faults; status names %.200s", host_name(sim, waiting),
+               damage->count > 0 ? "rebuilt" : "added again", (unsigned long long)(HEAL_NS / SECOND),
+               why[0] ? why : "no obstacle");
+    return false;
+}
+
 void rebuilds_await(struct sim *sim)
 {
-    char why[REBUILD_WHY_BYTES] = "";
-    char work[SIM_WHY_BYTES] = "";
+    char work[SIM_WHY_BYTES];
     if (sim->report->fault_counts[FAULT_RECONFIG] > 0)
         editors_end_pause(sim);
     const uint64_t until_ns = sim->now_ns + HEAL_NS;
     for (uint64_t look_ns = sim->now_ns + LOOK_NS; !sim->is_broken; sim_pass(sim, SECOND)) {
         const struct damage damage = find_damage(sim);
+        const uint32_t waiting = damage.count > 0 ? damage.example : find_returned(sim);
         const bool is_late = sim->now_ns >= until_ns;
-        if (damage.count == 0 && !maps_find_work(sim, work)) {
+        if (waiting == PROCESS_NONE && !maps_find_work(sim, work)) {
             sim->report->machines.healed++;
             break;
         }
+        if (waiting == PROCESS_NONE && is_late)
+            broken(sim, "heal", "map %llu, after %llu s without faults: %.300s",
+                   (unsigned long long)sim->maps.latest->serial, (unsigned long long)(HEAL_NS / SECOND), work);
         if (sim->now_ns < look_ns && !is_late)
             continue;
         look_ns = sim->now_ns + LOOK_NS;
         workload_allow(sim, 2);
-        if (damage.count > 0 && (is_late || !is_promised(sim, &damage)) && is_explained(sim, &damage, why) &&
-            !is_late) {
-            trace_note(sim, "the cluster needs its admin: %s", why);
+        if (waiting != PROCESS_NONE && is_held_up(sim, &damage, waiting, is_late)) {
             sim->report->machines.held_up++;
             break;
         }
-        if (is_late && damage.count > 0)
-            broken(sim, "heal", "%s is not rebuilt after %llu s without faults; status names %.200s",
-                   host_name(sim, damage.example), (unsigned long long)(HEAL_NS / SECOND),
-                   why[0] ? why : "no obstacle");
-        else if (is_late)
-            broken(sim, "heal", "map %llu, after %llu s without faults: %.300s",
-                   (unsigned long long)sim->maps.latest->serial, (unsigned long long)(HEAL_NS / SECOND), work);
     }
     rebuilds_check_copies(sim);
 }
