@@ -109,7 +109,7 @@ static const char head[] =
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
     "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op,pool,shards,functions,crashes,"
     "spread,secure,disk_bytes_per_s,due_us,hides_due,stored_values_mean,lost,on_time_share,rough_percentiles,"
-    "reads,cache,hit_share,silent_share,causal_anomalies,swept,logs,tags\n";
+    "reads,cache,hit_share,silent_share,causal_anomalies,swept,logs,tags,slow_disk_us\n";
 
 void columns_print_head(FILE *to)
 {
@@ -238,9 +238,10 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
     if (trial->swept[0])
         columns_print_text(trial->swept, to);
     if (trial->log_count > 0)
-        fprintf(to, ",%" PRIu64 ",%" PRIu64 "\n", trial->log_count, trial->tag_count);
+        fprintf(to, ",%" PRIu64 ",%" PRIu64, trial->log_count, trial->tag_count);
     else
-        fputs(",,\n", to);
+        fputs(",,", to);
+    fprintf(to, ",%.7g\n", (double)trial->slow_disk_ns / 1e3);
 }
 
 void columns_print_text(const char *text, FILE *to)

@@ -52,6 +52,7 @@ static const struct setting settings[] = {
     {"cluster.spread", SETTING_SWITCH, AT(is_spread), 0, 0},
     {"cluster.secure", SETTING_SWITCH, AT(is_secure), 0, 0},
     {"cluster.disk", SETTING_RATE, AT(disk_bytes_per_s), 1000, UINT64_C(1) << 40},
+    {"cluster.slow_disk", SETTING_DURATION, AT(slow_disk_ns), 0, DELAY_NS_MAX},
     {"cluster.sync", SETTING_SWITCH, AT(syncs), 0, 0},
     {"cluster.delay", SETTING_DURATION, AT(delay_min_ns), 0, DELAY_NS_MAX},
     {"cluster.delay_max", SETTING_DURATION, AT(delay_max_ns), 0, DELAY_NS_MAX},
@@ -524,6 +525,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
         return why_fail(why, AREG_EINVAL, "cluster.delay_max is below cluster.delay");
     if (trial->backend == EXPERIMENT_SIM && trial->disk_bytes_per_s > 0 && !trial->syncs)
         return why_fail(why, AREG_EINVAL, "cluster.disk needs cluster.sync = true");
+    if (trial->slow_disk_ns > 0 && (trial->backend != EXPERIMENT_SIM || !trial->syncs))
+        return why_fail(why, AREG_EINVAL, "cluster.slow_disk needs the simulator, and cluster.sync = true");
     enum areg_error error = validate_pool(trial, why);
     if (!error)
         error = validate_objects(trial, why);

@@ -57,6 +57,7 @@ struct trial {
     uint64_t delay_max_ns;          /* in the simulator the whole delay; both 0: STUDY_DELAY_* of sim/study/study.h */
     uint64_t bandwidth_bytes_per_s; /* of each host, each way; 0: without limit */
     uint64_t disk_bytes_per_s;      /* simulator only: of each host; 0: STUDY_DISK_BYTES_PER_S */
+    uint64_t slow_disk_ns;          /* simulator only: each commit of s1 takes so much longer */
     uint64_t processing_ns;         /* simulator only: a host's CPU time for each request */
 
     unsigned reader_count; /* clients that only read */

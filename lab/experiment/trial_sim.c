@@ -85,6 +85,7 @@ static void spell_out(const struct trial *trial, struct study_options *options)
     options->host_bandwidth_bytes_per_s = trial->bandwidth_bytes_per_s;
     options->client_bandwidth_bytes_per_s = 0;
     options->processing_ns = trial->processing_ns;
+    options->slow_disk_ns = trial->slow_disk_ns;
     if (trial->disk_bytes_per_s > 0)
         options->disk_bytes_per_s = trial->disk_bytes_per_s;
     if (!trial->syncs)

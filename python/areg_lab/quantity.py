@@ -57,7 +57,7 @@ LABELS = {
     "moved_values": "values moved by changes", "stored_values_mean": "fragments on average, in values",
     "on_time_share": "share of deadlines met", "hit_share": "share of reads from the cache", "lost": "lost updates",
     "silent_share": "share of reads without a request", "due_us": "deadline", "hides_due": "order of writes",
-    "disk_bytes_per_s": "speed of a disk", "reads": "reads, in %",
+    "disk_bytes_per_s": "speed of a disk", "slow_disk_us": "delay of one host's commits", "reads": "reads, in %",
     "overhead_bytes_per_op": "overhead bytes per operation",
     "client_cpu_us_per_op": "CPU of clients per operation", "hosts_cpu_us_per_op": "CPU of hosts per operation",
     "configuration_max": "last configuration", "bound_rounds": "bound of rounds",

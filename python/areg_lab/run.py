@@ -35,7 +35,7 @@ registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_
 LATER_PARAMETERS = {
     "pool": "plain", "shards": "1", "functions": "none", "crashes": "0", "spread": "0", "secure": "0",
     "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none", "reads": "", "swept": "",
-    "logs": "", "tags": "",
+    "logs": "", "tags": "", "slow_disk_us": "0",
 }  # fmt: skip
 
 NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")

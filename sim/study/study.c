@@ -395,8 +395,9 @@ static struct sim *create(struct study *study)
                                       .processing_ns = options->processing_ns};
     sim->queue_max = QUEUE_MESSAGE_COUNT_MAX;
     for (uint32_t i = 0; i < sim->host_count; i++) {
-        sim->hosts[i].disk_min_ns = options->commit_min_ns;
-        sim->hosts[i].disk_max_ns = options->commit_max_ns;
+        const uint64_t more_ns = i == 0 ? options->slow_disk_ns : 0;
+        sim->hosts[i].disk_min_ns = options->commit_min_ns + more_ns;
+        sim->hosts[i].disk_max_ns = options->commit_max_ns + more_ns;
     }
     sim->on_done = study_note_end;
     sim->on_done_arg = study;

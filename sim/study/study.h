@@ -137,6 +137,7 @@ struct study_options {
     /* A host processes one message at a time, and commits one batch of waiting requests at a time. */
     uint64_t commit_min_ns; /* commit times are uniform in [min, max] */
     uint64_t commit_max_ns;
+    uint64_t slow_disk_ns;     /* each commit of s1 takes so much longer */
     uint64_t disk_bytes_per_s; /* adds the time to write the payloads; 0: unlimited */
     uint64_t processing_ns;    /* for each request, before it is answered or queued for a commit */
 
