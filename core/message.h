@@ -495,6 +495,7 @@ struct reply {
     struct link next;
     uint64_t ceiling_z;  /* LIST_KEYS, RESCUE: a crash may lift all tags to this. Clients before 0.3.0 skip it */
     bool needs_no_flush; /* never on the wire: a CLAIM has promised nothing that a crash must leave */
+    bool is_crowded;     /* PUT_DATA: handoffs take much of the host's remaining room. Clients before 0.4.0 skip it */
     uint32_t late_slot;  /* never on the wire: the request has made the host join the configuration in this slot late */
     union {
         struct hello_reply hello;

@@ -130,7 +130,7 @@ struct handoff_plan {
     struct voters timely;    /* members that have acknowledged before they were late */
     uint64_t begun_ns;
     bool has_sent;
-    bool are_hosts_busy; /* so many members have been late recently that handoffs would only add load */
+    bool are_hosts_busy; /* handoffs would only add load, since many members were late; or take the last room */
 };
 
 /* The needed_count of a candidate whose fragments all match their checksums, but do not decode to the value. */

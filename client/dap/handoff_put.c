@@ -7,6 +7,8 @@
 
 /* After its quorum, a put-data waits for the other members so many times as long as the quorum has taken. */
 enum { LATE_FACTOR = 4 };
+/* Among busy hosts it waits so many times as long again, because a handoff would only add to their load. */
+enum { BUSY_FACTOR = 4 };
 
 static size_t fragment_bytes_of(const struct ask *ask)
 {
@@ -153,8 +155,9 @@ static uint64_t lateness_ns_of(const struct ask *ask)
 
 static uint64_t patience_ns_of(const struct ask *ask)
 {
-    const uint64_t least_ns = ask->plan.are_hosts_busy ? ASK_PATIENCE_NS : ask->patience_ns;
-    return ask_limit_patience_ns(ask, u64_max(least_ns, lateness_ns_of(ask)));
+    if (ask->plan.are_hosts_busy)
+        return ask_limit_patience_ns(ask, u64_max(ASK_PATIENCE_NS, BUSY_FACTOR * lateness_ns_of(ask)));
+    return ask_limit_patience_ns(ask, u64_max(ask->patience_ns, lateness_ns_of(ask)));
 }
 
 /* Whether the member may still store in time what it was sent, or will be. If so, wake up when it is late. */

@@ -43,6 +43,8 @@ void lateness_note_put(struct client *client, const struct operation *operation,
         struct lateness *lateness = &client->peers[operation->view->peers[member_index]].lateness;
         if (lateness->open_op && now_ns >= lateness->open_late_ns)
             record(lateness, VERDICT_LATE);
+        if (lateness->owed_ns == 0 && !voters_has(operation->ask.replied, member_index))
+            lateness->owed_ns = timing.begun_ns;
         const bool is_timely = voters_has(timing.timely, member_index);
         const bool is_late = !is_timely && now_ns >= timing.late_ns;
         if (is_late)
@@ -63,6 +65,10 @@ void lateness_note_put(struct client *client, const struct operation *operation,
 
 void lateness_note_reply(struct lateness *lateness, const struct reply *reply, uint64_t now_ns)
 {
+    if (reply->kind == MESSAGE_PUT_DATA && reply->status == REPLY_OK) {
+        lateness->owed_ns = 0;
+        lateness->is_crowded = reply->is_crowded;
+    }
     if (lateness->open_op == 0 || reply->op != lateness->open_op || reply->phase != lateness->open_phase ||
         reply->status != REPLY_OK)
         return;
@@ -106,6 +112,23 @@ static bool is_lagging(const struct lateness *lateness, const struct ask *ask, u
     return late_count_of(lateness, LAGGING_WINDOW) >= LAGGING_LATE_COUNT;
 }
 
+/*
+ * The lagging members that a write waits for after all, because their handoffs would take the room of later writes.
+ * A member that has stopped storing is not among them: it would hold up every write.
+ */
+static struct voters find_awaited(const struct client *client, const struct view *view, const struct ask *ask)
+{
+    struct voters storing = {0};
+    bool is_crowded = false;
+    for (unsigned i = 0; i < view->config.member_count; i++) {
+        const struct lateness *lateness = &client->peers[view->peers[i]].lateness;
+        is_crowded |= lateness->is_crowded && !voters_has(voters_union(ask->plan.lagging, ask->absent), i);
+        if (lateness->owed_ns == 0 || ask->plan.begun_ns < lateness->owed_ns + ASK_PATIENCE_NS)
+            voters_add(&storing, i);
+    }
+    return is_crowded ? voters_common(storing, ask->plan.lagging) : (struct voters){0};
+}
+
 void lateness_advise(const struct client *client, struct operation *operation)
 {
     struct ask *ask = &operation->ask;
@@ -116,4 +139,7 @@ void lateness_advise(const struct client *client, struct operation *operation)
     for (unsigned i = 0; i < view->config.member_count; i++)
         if (is_lagging(&client->peers[view->peers[i]].lateness, ask, i))
             voters_add(&ask->plan.lagging, i);
+    const struct voters awaited = find_awaited(client, view, ask);
+    ask->plan.lagging = voters_minus(ask->plan.lagging, awaited);
+    ask->plan.are_hosts_busy |= awaited.bits != 0;
 }

@@ -5,6 +5,7 @@
 #ifndef CLIENT_ENGINE_LATENESS_H
 #define CLIENT_ENGINE_LATENESS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct client;
@@ -17,14 +18,15 @@ struct lateness {
     unsigned probation_count; /* timely writes that it needs to count as prompt again */
     unsigned unsure_count;    /* writes in a row whose reply may have waited for the application */
     uint64_t judged_ns;       /* when the last judged write ended */
+    uint64_t owed_ns;         /* since when it has acknowledged no put-data, though writes have sent it some; or 0 */
+    bool is_crowded;          /* as its last acknowledgement has said */
     /* That write, if it ended before the peer had replied or was late. */
     uint64_t open_op; /* 0: none */
     uint32_t open_phase;
     uint64_t open_late_ns;
 };
 
-/** After an ask has begun: if it is a put-data with handoffs, tell it which members are lagging, or that all are busy.
- */
+/** After an ask has begun: if it is a put-data with handoffs, tell it which members are lagging, or to be patient. */
 void lateness_advise(const struct client *client, struct operation *operation);
 /** After an ask has handled an event: if that has completed a write with handoffs, judge its members. */
 void lateness_note_put(struct client *client, const struct operation *operation, uint64_t now_ns);

@@ -273,7 +273,9 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(tag.newest, "the newest tag is malformed"),
         FIELD(tag.is_full, "`is full` is not a boolean"))},
     [MESSAGE_GET_DATA] = {.problem = data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .body = data_body},
-    [MESSAGE_PUT_DATA] = {.body = BODY(OPTIONAL(handoffs.bits, "handoffs are not a 32-bit number"))},
+    [MESSAGE_PUT_DATA] = {.body = BODY(
+        OPTIONAL(handoffs.bits, "handoffs are not a 32-bit number"),
+        OPTIONAL(is_crowded, "`is crowded` is not a boolean"))},
     [MESSAGE_LIST_KEYS] = {.body = BODY(
         FIELD(keys.has_more, "`has more` is not a boolean")),
         SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .after_seal = BODY(

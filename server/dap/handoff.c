@@ -131,7 +131,10 @@ enum areg_error handoff_put(const struct seat *seat, const struct request *put, 
     const struct put_handoffs *handoffs = &put->put_data.handoffs;
     const struct entry *entry = &put->put_data.entry;
     struct stored_register list;
-    if (!code_hands_off(seat->config->code) || (handoffs->positions.bits == 0 && !effect->is_stale))
+    if (!code_hands_off(seat->config->code))
+        return AREG_OK;
+    reply->is_crowded = store_is_crowded(seat->txn);
+    if (handoffs->positions.bits == 0 && !effect->is_stale)
         return AREG_OK;
     const enum areg_error error = store_register_get(seat->txn, seat->slot, put->key, &list);
     if (error != AREG_OK && error != AREG_ENOTFOUND)

@@ -386,6 +386,12 @@ bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
     return usage_for(txn, more_bytes, &usage) == AREG_OK && usage_has_room(txn->store, &usage, more_bytes);
 }
 
+bool store_is_crowded(struct store_txn *txn)
+{
+    enum { ROOM_FACTOR = 16 };
+    return txn->state.handoff_bytes > 0 && !store_has_room(txn, ROOM_FACTOR * txn->state.handoff_bytes);
+}
+
 bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes)
 {
     struct usage usage;

@@ -130,6 +130,8 @@ bool store_has_room(struct store_txn *txn, uint64_t more_bytes);
 bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes);
 /** The same without the quota, and with half of the reserve. */
 bool store_has_room_to_compact(struct store_txn *txn, uint64_t more_bytes);
+/** Whether the handoffs take more than a sixteenth of what store_has_room() still allows. For a write transaction. */
+bool store_is_crowded(struct store_txn *txn);
 
 /*
  * All functions below return AREG_ENOTFOUND when the thing is not there, AREG_EFULL when the transaction has outgrown

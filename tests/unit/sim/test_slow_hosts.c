@@ -151,6 +151,47 @@ static void a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_with
     calm_fini(&calm);
 }
 
+/* ---------------------------------------------------------------- little room */
+
+/* Room for a value of each key, and for the handoffs of a few. */
+static void begin_with_little_room(struct calm *calm)
+{
+    begin(calm, (struct calm_options){.has_repairs = true});
+    put_many(calm, KEY_COUNT / 2);
+    calm_idle(calm, 2 * SECOND);
+    for (uint32_t i = 0; i < N; i++) {
+        struct store_stats stats;
+        struct store_txn *txn = host_begin(&calm->sim->hosts[i], STORE_READ);
+        assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
+        store_abort(txn);
+        store_set_quota(calm->sim->hosts[i].store, stats.used_bytes * 2 + 6 * FRAGMENT_BYTES, 0);
+    }
+}
+
+static void the_handoffs_for_a_slow_host_leave_the_room_to_later_writes(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_little_room(&calm);
+    set_disk(&calm, 0, SLOW_NS);
+    put_many(&calm, KEY_COUNT / 2);
+    calm_fini(&calm);
+}
+
+static void with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_little_room(&calm);
+    slow_down(&calm, 0);
+    put_many(&calm, LEARNING_PUT_COUNT);
+    assert_int_equal(put(&calm).fragment_count, N);
+    set_disk(&calm, 0, 60 * SECOND);
+    assert_int_equal(put(&calm).round_count, 3);
+    assert_int_equal(put(&calm).round_count, 2);
+    calm_fini(&calm);
+}
+
 /* ---------------------------------------------------------------- recovery */
 
 /* It is still slower than the others, so each put has ended when its reply comes. */
@@ -209,22 +250,25 @@ struct busy_disks {
 };
 
 /* An upload with `depth` puts in flight. Returns its bytes, in thousandths of the code's minimum. */
-static uint64_t upload(struct busy_disks disks, uint32_t depth, uint64_t seed)
+static uint64_t upload(struct busy_disks disks, uint32_t depth, struct calm_options options)
 {
-    enum { PIECE_COUNT = 1500 }; /* The first stalls cost handoffs, until the client finds the hosts busy. */
+    /* The first stalls cost handoffs, until the client finds the hosts busy. */
+    const uint32_t piece_count = disks.stall_percent > 0 ? 1500 : 200;
     struct calm calm;
     uint32_t running[KEY_COUNT];
-    begin(&calm, (struct calm_options){.seed = seed});
-    for (uint32_t i = 0; i < PIECE_COUNT + depth; i++) {
+    begin(&calm, options);
+    /* A link takes a reply for lost if the answer to a later ping overtakes it, which TCP rules out. */
+    calm.sim->weather.reorders = !options.has_links;
+    for (uint32_t i = 0; i < piece_count + depth; i++) {
         if (i >= depth)
             assert_int_equal(calm_await(&calm, running[i % depth])->error, AREG_OK);
         for (uint32_t j = 0; j < N; j++)
             set_disk(&calm, j,
                      random_below(&calm.sim->random, 100) < disks.stall_percent ? disks.stall_ns : disks.commit_ns);
-        if (i < PIECE_COUNT)
+        if (i < piece_count)
             running[i % depth] = calm_begin(&calm, 0, CLIENT_PUT, i % KEY_COUNT, VALUE_BYTES);
     }
-    const uint64_t permille = 1000 * sent_fragment_count(&calm) / PIECE_COUNT / N;
+    const uint64_t permille = 1000 * sent_fragment_count(&calm) / piece_count / N;
     calm_fini(&calm);
     return permille;
 }
@@ -240,11 +284,22 @@ static void with_all_hosts_slow_an_upload_sends_at_most_five_percent_more_than_t
     uint64_t worst = 0;
     for (size_t i = 0; i < sizeof loads / sizeof loads[0]; i++)
         for (uint32_t depth = 1; depth <= 8; depth *= 8) {
-            const uint64_t permille = upload(loads[i], depth, i);
+            const uint64_t permille = upload(loads[i], depth, (struct calm_options){.seed = i});
             printf("  load %zu, %u at a time: %.3f times the minimum\n", i, depth, (double)permille / 1000);
             worst = permille > worst ? permille : worst;
         }
     assert_in_range(worst, 1000, 1050);
+}
+
+static void with_commits_of_seconds_an_upload_sends_at_most_five_percent_more_than_the_minimum(void **state)
+{
+    (void)state;
+    static const struct busy_disks loads[] = {{2 * SECOND, 0, 0}, {400 * MS, 2 * SECOND, 20}};
+    for (size_t i = 0; i < sizeof loads / sizeof loads[0]; i++) {
+        /* With a plain pool, the simulator keeps every timer that a link has replaced, which takes too long. */
+        const struct calm_options options = {.seed = i, .has_links = true, .pool = SIM_POOL_DECIDED};
+        assert_in_range(upload(loads[i], 8, options), 1000, 1050);
+    }
 }
 
 static void hosts_that_are_all_silent_for_seconds_get_no_handoffs(void **state)
@@ -285,9 +340,12 @@ int main(void)
         cmocka_unit_test(one_stall_counts_once_however_many_puts_it_delays),
         cmocka_unit_test(a_silent_host_gets_early_handoffs_once_it_was_late_beside_the_others),
         cmocka_unit_test(a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_within_seconds),
+        cmocka_unit_test(the_handoffs_for_a_slow_host_leave_the_room_to_later_writes),
+        cmocka_unit_test(with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs),
         cmocka_unit_test(a_recovered_host_gets_no_more_handoffs),
         cmocka_unit_test(a_client_that_reads_replies_late_waits_for_a_slow_host_once_in_17_puts_and_sees_it_recover),
         cmocka_unit_test(with_all_hosts_slow_an_upload_sends_at_most_five_percent_more_than_the_minimum),
+        cmocka_unit_test(with_commits_of_seconds_an_upload_sends_at_most_five_percent_more_than_the_minimum),
         cmocka_unit_test(hosts_that_are_all_silent_for_seconds_get_no_handoffs),
         cmocka_unit_test(a_host_that_is_always_late_is_found_among_busy_ones),
     };

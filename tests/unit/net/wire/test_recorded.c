@@ -142,6 +142,7 @@ static const struct {
     {DATA(.data.handoff = {4}, .data.handoff_checksum = 5), OK " [1 2] [3 4] [] - [0 0] [] 4 5"},
     {{.kind = MESSAGE_PUT_DATA, .next = {LINK_PENDING, BYTES(4)}}, "0 1 #4 -"},
     {{.kind = MESSAGE_PUT_DATA, .handoffs = {6}}, OK " 6"},
+    {{.kind = MESSAGE_PUT_DATA, .is_crowded = true}, OK " 0 t"},
     {{.kind = MESSAGE_LIST_KEYS, .keys.has_more = true}, OK " t" SEAL},
     {{.kind = MESSAGE_LIST_KEYS, .keys.has_gap = true}, OK " f" SEAL " t"},
     {{.kind = MESSAGE_LIST_KEYS, .ceiling_z = 5}, OK " f" SEAL " f 5"},
