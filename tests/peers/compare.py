@@ -12,14 +12,16 @@ import signal
 import sys
 from pathlib import Path
 
-from cases import builds, codes, features, headline, large_values, many_keys, objects, python, stores, transactions
+from cases import builds, codes, features, headline, large_values, many_keys, objects, python, slow_hosts, stores
+from cases import transactions
 from clusters import HERE, PEERS_TMP, ROOT, run
 from comparison import Comparison
 from revision import prefix_of
 
+MODULES = builds, large_values, codes, slow_hosts, features, python, transactions, objects, stores, headline, many_keys
 CASES = {
     name.removeprefix("case_"): case
-    for module in (builds, large_values, codes, features, python, transactions, objects, stores, headline, many_keys)
+    for module in MODULES
     for name, case in vars(module).items()
     if name.startswith("case_")
 }

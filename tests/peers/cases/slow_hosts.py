@@ -83,9 +83,10 @@ def case_busy(bench: Comparison) -> None:
 
     def upload_with(milliseconds: str) -> Point:
         delay(cluster, HOSTS, milliseconds)
-        point = measure(cluster, "--value", "16MiB" if bench.options.quick else "128MiB", "--keys", 1, "--ops", 1)
+        size = "8MiB" if bench.options.quick else "64MiB"
+        point = measure(cluster, "--pool", "objects", "--value", size, "--keys", 1, "--ops", 1)
         delay(cluster, [], "0")
-        cluster.settle()
+        time.sleep(int(milliseconds.split("-")[-1]) * 2 / 1000)  # A host that is still in a flush would be late.
         return {"sent": point["counters"]["bytes_sent"] / point["value_bytes"]}
 
     with slowed(bench, "busy", "--objects").fresh() as cluster:
