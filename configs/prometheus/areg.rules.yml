@@ -214,7 +214,7 @@ groups:
           summary: Cluster {{ $labels.cluster }} has removed a host that had failed
           description: >-
             The other hosts began to rebuild its data {{ $value | humanizeDuration }} ago. "areg-reconfig status" names
-            the host; repair it, and add it again.
+            the host; give it a new disk, or repair it and add it again.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#removed
 
       - alert: AregChangeUnfinished

@@ -1,7 +1,6 @@
 #include "core/cluster/removed_hosts.h"
 
 #include "core/cluster/map_pools.h"
-#include "core/text/append.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,8 +29,8 @@ static enum areg_error put(struct cluster_settings *settings, const struct remov
              " automatic=%d pools=",
              host->address, host->rack, host->weight, host->incarnation, removed->map_serial, removed->time_ns,
              removed->is_automatic);
-    for (unsigned i = 0; i < removed->pool_count; i++)
-        text_append(field.value, sizeof field.value, "%" PRIx32 ",", removed->pools[i]);
+    for (size_t i = 0, bytes = strlen(field.value); i < removed->pool_count; i++)
+        bytes += (size_t)snprintf(field.value + bytes, sizeof field.value - bytes, "%" PRIx32 ",", removed->pools[i]);
     return cluster_settings_put(settings, &field);
 }
 
@@ -157,6 +156,9 @@ static enum areg_error put_new(struct cluster_settings *settings, const struct h
                                    .map_serial = map->serial,
                                    .time_ns = removal->time_ns,
                                    .is_automatic = removal->is_automatic};
+    /* In a map without an author, all hosts have the weight 1, until this edit of an admin weighs them. */
+    if (!map->author[0] && !removal->is_automatic)
+        removed.host.weight = 0;
     struct removed_host known;
     const bool is_known = get(settings, &removed.host.id, &known);
     if (is_known && known.map_serial >= map->serial)

@@ -618,7 +618,7 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
         watch->count = 0;
         return;
     }
-    if (view_lacks_settings(view) || awaited_hosts_ask(inquiry, view, &awaited) != AREG_OK)
+    if (view->lacks_settings || awaited_hosts_ask(inquiry, view, &awaited) != AREG_OK)
         return;
     struct step step = {inquiry,
                         {view, &awaited, port_now_ns(inquiry->port), outlook.after_s, outlook.machine_after_s,

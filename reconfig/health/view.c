@@ -312,14 +312,6 @@ static bool has_newer_settings(const struct cluster_view *view, const struct hos
            !host->status.is_waiting && !host_is_foreign(host, view->shards.map->cluster);
 }
 
-bool view_lacks_settings(const struct cluster_view *view)
-{
-    for (unsigned i = 0; i < view->host_count; i++)
-        if (has_newer_settings(view, &view->hosts[i]))
-            return true;
-    return false;
-}
-
 static enum areg_error fetch_settings(struct inquiry *inquiry, struct cluster_view *view)
 {
     struct direct direct = {.port = inquiry->port};
@@ -328,11 +320,13 @@ static enum areg_error fetch_settings(struct inquiry *inquiry, struct cluster_vi
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (has_newer_settings(view, host) && (!holder || host->hello.settings_serial > holder->hello.settings_serial))
             holder = host;
+    view->lacks_settings = false;
     if (!holder)
         return AREG_OK;
     direct_add_host(&direct, holder->address, DIRECT_USUAL);
     direct_add(&direct, 0, &(struct request){.kind = MESSAGE_READ_SETTINGS}, NULL);
     enum areg_error error = direct_run(&direct, inquiry_answer_ns(inquiry));
+    view->lacks_settings = error || direct.requests[0].error == AREG_EUNAVAIL;
     if (!error && direct.requests[0].error == AREG_OK &&
         cluster_settings_decode(direct.requests[0].reply.payload, &copy) == AREG_OK)
         error = view_take_settings(view, &copy);

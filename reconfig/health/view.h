@@ -10,6 +10,7 @@ struct cluster_view {
     unsigned host_count;
     struct allow_list *list; /* the merge of the hosts' lists; NULL: not asked for, or our role does not allow it */
     struct cluster_settings settings; /* the hosts' newest copy; `shards.map` has its names of machines */
+    bool lacks_settings;              /* a host has shown newer ones, but has not sent them */
     /* Set by view_ask_lost(): the registers that hold up pending changes, and their array as lost_keys_print_json(). */
     uint64_t stuck_count;
     bool has_more_stuck;
@@ -39,8 +40,6 @@ enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cl
 bool view_take_news(struct inquiry *inquiry, const struct cluster_view *view);
 /** Go on with these settings, which are referenced, if they are newer. It may replace `shards.map`. AREG_ENOMEM. */
 enum areg_error view_take_settings(struct cluster_view *view, const struct cluster_settings *settings) MUST_USE;
-/** Whether a host has shown newer settings than the view could fetch. */
-bool view_lacks_settings(const struct cluster_view *view);
 /** Ask the workers of stuck changes for their lost registers, after hosts_take_facts(). */
 enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);

@@ -351,7 +351,7 @@ static void print_judgement(FILE *to, const struct health_monitor *monitor)
     print_gauge(to, cluster, "areg_cluster_shortfall_bytes",
                 "space that the other hosts lack to repair the loss of the largest", (double)summary->shortfall_bytes);
     print_gauge(to, cluster, "areg_cluster_auto_rebuild_timestamp_seconds",
-                "when hosts have removed a host that was down, if that is the last edit of the map; else 0",
+                "when hosts have last removed a host that is neither back nor given up; else 0",
                 (double)summary->rebuilt_ns / 1e9);
     print_members(to, cluster, summary);
     print_member_warnings(to, cluster, summary);

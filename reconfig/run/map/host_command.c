@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 static_assert((int)CHANGE_WORD_COUNT_MAX <= (int)HOST_COUNT_MAX, "an edit has room for all newcomers");
@@ -89,6 +90,8 @@ static enum exit_code make(struct edit *edit)
 {
     const struct host_command *command = edit->arg;
     enum exit_code code = EXIT_CODE_OK;
+    if (command->verb == EDIT_HOST_SET && edit->flags->machine && !edit->flags->reason) /* No map shows the names. */
+        snprintf(edit->made.map->reason, sizeof edit->made.map->reason, "host set --machine");
     for (unsigned i = 0; i < command->host_count && !code; i++) {
         const struct host_id *id = &command->hosts[i].id;
         if (command->verb == EDIT_HOST_ADD) {

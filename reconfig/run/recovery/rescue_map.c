@@ -290,6 +290,33 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
     return is_possible ? AREG_OK : AREG_EINVAL;
 }
 
+static enum areg_error put_records(struct cluster_settings *settings, const void *removal)
+{
+    return removed_hosts_put(settings, removal);
+}
+
+/* The map's shard may have had no quorum, so here the records of removed hosts follow the map. */
+static enum exit_code write_settings(const struct rescue_map *rescue, bool leaps)
+{
+    const struct map *before = rescue->view->shards.map;
+    struct host_removal removal = {before, .time_ns = port_wall_ns(rescue->admin->inquiry->port)};
+    bool has_removal = false;
+    for (unsigned i = 0; i < rescue->change->host_count; i++) {
+        const struct host_change *change = &rescue->change->hosts[i];
+        const int position = map_host_index(before, &change->out);
+        if (position < 0 || (change->kind != HOST_REMOVE && host_id_equal(&change->in, &change->out)))
+            continue;
+        host_set_add(&removal.hosts, (unsigned)position);
+        has_removal = true;
+    }
+    const struct settings_edit edit = {.change = put_records, .arg = &removal, .leaps = leaps, .reason = RESCUE_REASON};
+    if (view_shows_settings(rescue->view))
+        return admin_edit_settings(rescue->admin, edit);
+    if (has_removal)
+        admin_try_settings(rescue->admin, edit); /* The rescue is complete without the records. */
+    return EXIT_CODE_OK;
+}
+
 enum exit_code rescue_map_write(struct rescue_map *rescue, const struct rescue_checks *checks)
 {
     const bool leaps = checks->may_force || shards_await_leap(&rescue->view->shards);
@@ -311,8 +338,7 @@ enum exit_code rescue_map_write(struct rescue_map *rescue, const struct rescue_c
         rescue->code = admin_fail_with(rescue->admin, EXIT_CODE_UNKNOWN_OUTCOME,
                                        "the map does not show the rescue yet: %s; to complete it, repeat the command",
                                        outcome.detail);
-    if (!rescue->code && view_shows_settings(rescue->view))
-        rescue->code =
-            admin_edit_settings(rescue->admin, (struct settings_edit){.leaps = leaps, .reason = RESCUE_REASON});
+    if (!rescue->code)
+        rescue->code = write_settings(rescue, leaps);
     return rescue->code;
 }

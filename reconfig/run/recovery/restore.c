@@ -176,6 +176,8 @@ static enum areg_error put_state(struct cluster_settings *settings, const void *
 bool restore_takes_setting(const struct restore *restore, const struct settings_field *field)
 {
     const struct cluster_setup *setup = restore->setup;
+    if (settings_field_is(field, FIELD_MACHINE)) /* Like a rack, it tells where a host of the former cluster was. */
+        return false;
     if (field->scope != SCOPE_POOL)
         return field->scope != SCOPE_STATE && !settings_field_is_orphan(field, restore->admin->inquiry->map);
     for (const struct pool *former = setup->pools; former < setup->pools + setup->pool_count; former++)

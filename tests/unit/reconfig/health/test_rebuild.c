@@ -248,6 +248,111 @@ static void the_hosts_of_a_machine_that_boots_get_their_whole_time_again(void **
     assert_string_equal(round_after(AFTER_S * SECOND), "2");
 }
 
+static void a_whole_machine_has_a_longer_time_from_the_failure_of_its_last_host(void **state)
+{
+    (void)state;
+    struct settings_field field = settings_field_of(FIELD_REBUILD_MACHINE_S);
+    for (unsigned factor = REBUILD_MACHINE_FACTOR; factor > 0; factor--) {
+        start_on("aabbccdd");
+        snprintf(field.value, sizeof field.value, "%u", factor == 1 ? 1 : factor * AFTER_S);
+        if (factor < REBUILD_MACHINE_FACTOR)
+            assert_int_equal(cluster_settings_put(&bench.view.settings, &field), AREG_OK);
+        set_down("0");
+        assert_string_equal(round_after(0), "");
+        set_down("01");
+        assert_string_equal(round_after(SECOND), "");
+        assert_string_equal(round_after(SECOND * factor * AFTER_S - 1), "");
+        assert_string_equal(round_after(1), "01");
+    }
+}
+
+static void set_uptime(const char *hosts, unsigned uptime_s)
+{
+    for (const char *host = hosts; *host; host++)
+        set_status((unsigned)(*host - '0'),
+                   "{\"uptime_s\":%u,\"store\":{\"used_bytes\":1,\"free_bytes\":100000000000}}", uptime_s);
+}
+
+/* The `flapping` hosts are up in every second round. Returns the first hosts to be removed within twice the time. */
+static const char *flap(const char *flapping, const char *dead, unsigned uptime_s)
+{
+    char both[HOST_MAX + 1];
+    const char *removed = "";
+    snprintf(both, sizeof both, "%s%s", flapping, dead);
+    set_uptime(flapping, uptime_s);
+    for (unsigned i = 0; i < 40 && !removed[0]; i++) {
+        set_down(i % 2 ? dead : both);
+        removed = round_after(AFTER_S * SECOND / 20);
+        assert_true(!removed[0] || i >= 20);
+    }
+    return removed;
+}
+
+static void a_host_that_keeps_restarting_resets_neither_its_own_time_nor_that_of_its_machine(void **state)
+{
+    (void)state;
+    start_on("aaabbbccc");
+    assert_string_equal(flap("0", "", 1), "0");
+    assert_reason(bench.news, "restarting for 10 min");
+    start_on("aaaabbccd");
+    flap("0", "1", 1);
+    for (unsigned i = 0; i < 10; i++) {
+        set_down(i % 2 ? "01" : "1");
+        round_after(AFTER_S * SECOND / 20);
+    }
+    assert_string_equal(round_after(0), "01");
+}
+
+static void restarts_do_not_count_if_the_host_was_steady_in_between_or_many_hosts_restart(void **state)
+{
+    (void)state;
+    start(8, 3);
+    assert_string_equal(flap("0", "", AFTER_S), "");
+    start(8, 3);
+    set_uptime("012", 1);
+    for (unsigned i = 0; i < 10; i++)
+        assert_string_equal(round_after(AFTER_S * SECOND / 2), "");
+}
+
+static void a_removal_waits_for_its_record_unless_that_can_never_be_stored(void **state)
+{
+    (void)state;
+    struct removed_host record;
+    start(4, 3);
+    set_down("3");
+    round_after(0);
+    bench.settings_error = AREG_EMAYBE;
+    assert_string_equal(round_after(AFTER_S * SECOND), "");
+    assert_reason(bench.news, "cannot write the cluster's settings");
+    bench.settings_error = AREG_ETOOBIG;
+    assert_string_equal(round_after(0), "3");
+    bench.settings_error = AREG_OK;
+    assert_string_equal(round_after(0), "3");
+    assert_true(removed_host_find(&bench.settings, bench.written, &bench.map->hosts[3].id, &record));
+    assert_true(record.is_automatic && record.host.weight == 100);
+}
+
+static void a_return_needs_room_on_the_new_disk_and_waits_for_the_end_of_an_outage(void **state)
+{
+    (void)state;
+    static struct awaited_hosts awaited = {
+        1, {{.record.host = {{"s8"}, "tcp://s8:1", .weight = 100}, .state = AWAITED_NEW}}};
+    char obstacle[REBUILD_WHY_BYTES];
+    start(4, 3);
+    for (unsigned i = 0; i < 4; i++)
+        set_space(i, GIB, 100 * GIB, GIB);
+    awaited.at[0].capacity_bytes = GIB / 2;
+    rebuild_check_return(&bench.view, &awaited, obstacle);
+    assert_reason(obstacle, "the new disk lacks the room: s8");
+    awaited.at[0].capacity_bytes = 100 * GIB;
+    set_down("3");
+    rebuild_check_return(&bench.view, &awaited, obstacle);
+    assert_reason(obstacle, "");
+    set_down("23");
+    rebuild_check_return(&bench.view, &awaited, obstacle);
+    assert_reason(obstacle, "outage");
+}
+
 static void a_host_that_comes_back_empty_gets_its_whole_time_again(void **state)
 {
     (void)state;
@@ -585,6 +690,11 @@ int main(void)
         TEST(a_host_without_slots_counts_for_an_outage_only_while_it_leaves),
         TEST(a_rack_of_several_hosts_that_are_all_down_is_an_outage),
         TEST(the_hosts_of_a_machine_that_boots_get_their_whole_time_again),
+        TEST(a_whole_machine_has_a_longer_time_from_the_failure_of_its_last_host),
+        TEST(a_host_that_keeps_restarting_resets_neither_its_own_time_nor_that_of_its_machine),
+        TEST(restarts_do_not_count_if_the_host_was_steady_in_between_or_many_hosts_restart),
+        TEST(a_removal_waits_for_its_record_unless_that_can_never_be_stored),
+        TEST(a_return_needs_room_on_the_new_disk_and_waits_for_the_end_of_an_outage),
         TEST(a_host_that_comes_back_empty_gets_its_whole_time_again),
         TEST(the_reason_names_only_whole_addresses_and_counts_the_others),
         TEST(a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one),
