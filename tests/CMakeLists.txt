@@ -23,7 +23,7 @@ include(tiers.cmake)
 # its tests.
 set(unit_tests_of_the_suite
     reconfig.plan.advice sim.backups sim.costs sim.disasters sim.expiry sim.instants sim.latency sim.latency_reconfig
-    sim.nemesis sim.plant sim.plant_reconfig sim.reconfigurer sim.run sim.transactions sim.turns)
+    sim.nemesis sim.plant sim.plant_machines sim.plant_reconfig sim.reconfigurer sim.run sim.transactions sim.turns)
 list(TRANSFORM unit_tests_of_the_suite PREPEND unit.)
 set(unit_tests_BUSY
     codec net.link net.wire client.dap client.engine client.log client.map client.txn server.dap server.tasks
@@ -31,12 +31,12 @@ set(unit_tests_BUSY
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
 set(unit_tests_NO_SANITIZER
     reconfig.plan.advice sim.costs sim.latency sim.latency_reconfig sim.nemesis sim.plant sim.plant_reconfig
-    sim.reconfigurer sim.restores)
+    sim.plant_machines sim.reconfigurer sim.restores)
 # In the suite, the sanitizers see the code of these in sim.campaign, in the scenarios, or in other tests of the store.
 set(unit_tests_LONG_WITH_SANITIZER
     client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale reconfig.placement.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
-    sim.backups sim.ceilings sim.instants sim.maps sim.rebuild sim.run sim.sessions sim.study
+    sim.backups sim.ceilings sim.instants sim.machines sim.maps sim.rebuild sim.run sim.sessions sim.study
     server.store.store_log sim.tolerance sim.transactions sim.turns)
 
 function(unit_test_options test result)
@@ -103,7 +103,7 @@ endforeach()
 # Unit tests with more seeds, rounds or hosts.
 areg_test(unit.server.store.store_damage.long long NO_SANITIZER ENVIRONMENT AREG_TEST_ROUNDS=50000
           COMMAND test_server_store_store_damage)
-foreach(name growth nemesis plant)
+foreach(name growth nemesis plant plant_machines)
     areg_test(unit.sim.${name}.long long NO_SANITIZER ENVIRONMENT AREG_TEST_SLOW=1 COMMAND test_sim_${name})
 endforeach()
 

@@ -1,5 +1,7 @@
 #include "plant_find.h"
 
+#include "tests/unit/sim/history/search.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,6 +11,20 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+struct sim_options plant_machine_options(uint32_t hardware_faults)
+{
+    return (struct sim_options){.seed = search_seed(),
+                                .has_machines = true,
+                                .hardware_faults = hardware_faults,
+                                .code = code_plain(3, 1),
+                                .host_count = 5,
+                                .pool_count = 1,
+                                .shard_count = 2,
+                                .op_count = 32,
+                                .value_bytes_max = 64,
+                                .has_faults = true};
+}
 
 void plant_run_seeds(struct plant_finding *finding, const struct sim_options *options, uint64_t seed_count)
 {

@@ -13,6 +13,8 @@ struct plant_finding {
     struct sim_report report;
 };
 
+/** A small cluster on machines, with only these bits of enum hardware_fault; 0: the seed chooses them. */
+struct sim_options plant_machine_options(uint32_t hardware_faults);
 /** Run consecutive seeds, starting with that of the options, until a check fails. */
 void plant_run_seeds(struct plant_finding *finding, const struct sim_options *options, uint64_t seed_count);
 /** The same, and fail the test if one does. */

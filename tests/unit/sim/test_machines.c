@@ -1,33 +1,15 @@
-/* Runs with machines have all their faults, and their checks find the planted bugs. */
+/* In runs with machines, the hosts rebuild after each kind of fault, and the checks can fail. */
 #include "calm.h"
 #include "plant_find.h"
-#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include <cmocka.h>
 
-/* A small cluster with only these faults. */
-static struct sim_options options_with(uint32_t hardware_faults)
-{
-    return (struct sim_options){.seed = search_seed(),
-                                .has_machines = true,
-                                .hardware_faults = hardware_faults,
-                                .code = code_plain(3, 1),
-                                .host_count = 5,
-                                .pool_count = 1,
-                                .shard_count = 2,
-                                .op_count = 32,
-                                .value_bytes_max = 64,
-                                .has_faults = true};
-}
-
 static void assert_rebuilds(enum hardware_fault fault)
 {
-    struct sim_options options = options_with(1U << fault);
+    struct sim_options options = plant_machine_options(1U << fault);
     struct sim_report report = {0};
     const uint64_t *count = fault == HARDWARE_EMPTIED ? &report.machines.in_place : &report.machines.removed;
     for (unsigned i = 0; i < 100 && (*count == 0 || !report.machines.healed); i++, options.seed++) {
@@ -50,7 +32,7 @@ static void the_cluster_heals_by_itself_after_each_fault_of_a_disk(void **state)
 static void a_seed_gives_the_same_run_although_monitors_wait_at_once(void **state)
 {
     (void)state;
-    const struct sim_options options = options_with(0);
+    const struct sim_options options = plant_machine_options(0);
     struct sim_report reports[2];
     sim_run(&options, &reports[0]);
     sim_run(&options, &reports[1]);
