@@ -1,6 +1,7 @@
 """
 The manual's three servers with four disks each, under their own systemd and under load: machines are lost and reboot,
-and disks are pulled, hang and are swapped. After init, the admin runs no command that changes the cluster.
+and disks are pulled, hang and are swapped. The admin runs no command that changes the cluster, until a key is rotated
+and a server is replaced at the end.
 
 It needs root, loop devices and Debian's archive, and takes some minutes: scripts/test.sh --full runs it. The machines
 get the programs and the unit of this build; test_packages.py covers the packages.
@@ -25,7 +26,7 @@ import debian
 import harness
 import machines
 
-ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.9"]  # the last one is for the replacement
 DISKS = ["d1", "d2", "d3", "d4"]
 ALL = {f"s{i}" for i in range(1, 13)}
 DISK_BYTES = 2 << 30
@@ -62,7 +63,7 @@ class Servers(unittest.TestCase):
         self.servers = [
             machines.Machine(self.stack, debian.Debian(self.folder / f"m{i}", system), network, address, [*devices])
             for i, (address, devices) in enumerate(self.unused.items(), 1)]
-        self.admin = machines.Machine(self.stack, debian.Debian(self.folder / "admin", system), network, "10.0.0.9")
+        self.admin = machines.Machine(self.stack, debian.Debian(self.folder / "admin", system), network, "10.0.0.99")
         self.history = self.admin.root / "root/load.jsonl"
 
     def make_system(self) -> debian.Debian:
@@ -104,10 +105,10 @@ class Servers(unittest.TestCase):
                     + commands.replace("LABEL=", "/slots/").replace("/dev/sdb", device).replace("d1", disk))
 
     def paste(self, line: str) -> None:
-        """A line that init has printed. The machines have no sshd."""
-        if copy := re.fullmatch(r"scp -r (\S+) root@(\S+):(\S+)", line):
+        """A line that a command has printed. The machines have no sshd."""
+        if copy := re.fullmatch(r"scp (?:-r )?(\S+) root@(\S+):(\S+)", line):
             target = self.servers[ADDRESSES.index(copy[2])].root / copy[3].lstrip("/")
-            debian.must(["cp", "-r", f"{self.admin.root}{copy[1]}", str(target)])
+            debian.must(["cp", "-r", f"{self.admin.root}{os.path.join('/root', copy[1])}", str(target)])
         elif remote := re.fullmatch(r"ssh -n root@(\S+) (.*)", line):
             self.servers[ADDRESSES.index(remote[1])].must(remote[2])
         elif line.startswith("export "):
@@ -116,6 +117,7 @@ class Servers(unittest.TestCase):
             self.assertEqual(line, "areg-reconfig status")
 
     def deploy(self) -> None:
+        self.assertEqual(self.admin.must("systemd-analyze verify aregd@s1.service 2>&1"), "")
         prepare, init = manual_commands("Servers with several disks")
         for server in self.servers:
             for disk in DISKS:
@@ -124,6 +126,16 @@ class Servers(unittest.TestCase):
         for line in re.findall(r"(?m)^  (.*)", printed.partition("\n\n")[2]):
             self.paste(line)
         self.await_health(ALL)
+
+    def run_and_paste(self, script: str) -> None:
+        """For a command that prints steps, and waits for them."""
+        command = harness.start(self.admin.command(f"cd; exec 2>&1; {script}"))
+        while b"waiting for" not in (line := command.stdout.readline()):
+            print(line.decode(), end="")
+            self.assertTrue(line, "the command has ended")
+            if line.startswith(b"  "):
+                self.paste(line.decode().strip())
+        print(harness.must(harness.finish(command, SECONDS_MAX)).stdout.decode())
 
     def await_status(self, claim: Callable[[Any], bool], what: str) -> None:
         def is_so() -> bool:
@@ -167,7 +179,7 @@ class Servers(unittest.TestCase):
         self.push_in(server, disk, *manual_commands("Change a disk"))
 
     def lose_each_machine(self) -> None:
-        for server in self.servers:
+        for server in self.servers[:3]:
             server.lose()
             self.await_status(lambda status: status["health"] == "at_risk", f"{server.name} is missed")
             self.await_load()
@@ -208,6 +220,14 @@ class Servers(unittest.TestCase):
         harness.wait_until(lambda: server.run("ls /srv/d4/areg/data.mdb").returncode == 0, SECONDS_MAX, "s12 starts")
         self.await_health(ALL)
 
+    def rotate_a_key_and_replace_a_server(self) -> None:
+        self.run_and_paste("areg-reconfig rotate s3")
+        self.run_and_paste(*manual_commands("Replace a machine"))
+        self.servers[1].lose()
+        self.await_health(ALL)
+        self.assertEqual(len(json.loads(self.admin.must("areg-reconfig allow list --json"))["peers"]), len(ALL) + 1)
+        self.servers[1].boot()
+
     def meets_reboot(self, operation: Any) -> bool:
         """An operation with an unknown outcome has no end in the history."""
         end_ns = operation["end_ns"] or operation["start_ns"] + TIMEOUT_S * 10**9
@@ -219,7 +239,8 @@ class Servers(unittest.TestCase):
             "echo $$ >/root/load.pid; exec areg-lab bench --mix a --keys 500 --value 1KiB..64KiB --rate 40 --depth 8 "
             f"--run 2h --timeout {TIMEOUT_S}s --history /root/load.jsonl"))
         for step in (self.lose_each_machine, self.reboot_all, self.pull_a_disk_and_change_it_later,
-                     self.let_a_disk_hang_and_change_it_later, self.swap_a_disk):
+                     self.let_a_disk_hang_and_change_it_later, self.swap_a_disk,
+                     self.rotate_a_key_and_replace_a_server):
             self.await_load()
             print(step.__name__, flush=True)
             step()
