@@ -174,8 +174,9 @@ bool domains_become_fatal(const struct map *before, const struct map *after, con
         while (!host_set_has(&is.firsts, first) || host_set_has(&was.firsts, first))
             first++;
         const struct map_host *host = &after->hosts[first];
-        snprintf(why, DOMAINS_WHY_BYTES, "pool %s would stop tolerating the loss of %s %s", pool->pool.name,
-                 kind == DOMAIN_RACK ? "rack" : "machine",
+        const bool is_own = pool->pool.shard_first == MAP_SHARD;
+        snprintf(why, DOMAINS_WHY_BYTES, "%s%s would stop tolerating the loss of %s %s", is_own ? "the map" : "pool ",
+                 is_own ? "" : pool->pool.name, kind == DOMAIN_RACK ? "rack" : "machine",
                  kind == DOMAIN_RACK ? host->rack : host_machine(host, machine));
         return true;
     }

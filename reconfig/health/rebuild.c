@@ -320,12 +320,13 @@ static bool has_room(const struct cluster_view *view, const struct awaited_hosts
     return true;
 }
 
+/* The map counts, too: hosts that are down get no copy of it, so its copies may crowd while the slots do not. */
 static bool keeps_tolerance(struct map_edit *edit)
 {
     const struct map *edited = edit->map;
     char why[DOMAINS_WHY_BYTES];
     for (const struct map_pool *pool = edited->pools; pool < edited->pools + edited->pool_count; pool++)
-        if (map_pool_is_chosen(pool, NULL) && domains_become_fatal(edit->before, edited, pool, why) &&
+        if (pool->state == POOL_READY && domains_become_fatal(edit->before, edited, pool, why) &&
             !PLANTED(PLANT_REBUILD_IGNORES_DOMAINS))
             return map_edit_refuse(edit, "%s", why);
     return true;

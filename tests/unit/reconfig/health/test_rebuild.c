@@ -385,6 +385,18 @@ static void a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one(v
     expect("45", "pool default would stop tolerating the loss of machine b.");
 }
 
+static void no_rebuild_crowds_the_copies_of_the_map(void **state)
+{
+    (void)state;
+    start_on("aabbcc");
+    for (unsigned i = 0; i < bench.map->pool_count; i++)
+        for (unsigned j = 0; j < 6 && map_pool_is_chosen(&bench.map->pools[i], NULL); j++)
+            memcpy(bench.edit.map->pools[i].shards[j].members, (uint8_t[]){j % 4, (j + 1) % 4, (j + 2) % 4}, 3);
+    commit();
+    set_down("45");
+    expect("45", "the map would stop tolerating the loss of machine");
+}
+
 static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal(void **state)
 {
     (void)state;
@@ -698,6 +710,7 @@ int main(void)
         TEST(a_host_that_comes_back_empty_gets_its_whole_time_again),
         TEST(the_reason_names_only_whole_addresses_and_counts_the_others),
         TEST(a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one),
+        TEST(no_rebuild_crowds_the_copies_of_the_map),
         TEST(a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal),
         TEST(nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused),
         TEST(no_host_gets_more_than_90_percent_full),
