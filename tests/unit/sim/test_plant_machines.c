@@ -42,10 +42,12 @@ static void every_planted_bug_is_found(void **state)
         plant_set(PLANT_NONE);
         printf("  %-24s %4llu  %s: %s\n", plant_info(finder->plant)->name,
                (unsigned long long)(finding.seed - options.seed + 1), finding.report.broken, finding.report.why);
-        assert_string_equal(finding.report.broken, finder->check);
+        assert_string_not_equal(finding.report.broken, "");
         options.seed = finding.seed;
-        if (is_slow)
+        if (is_slow) /* Another check may be the first to fail. */
             plant_assert_none_found(&options, 1);
+        else
+            assert_string_equal(finding.report.broken, finder->check);
     }
 }
 
