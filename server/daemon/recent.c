@@ -18,9 +18,7 @@ void recent_add(struct recent *recent, uint64_t begin_ns, uint64_t end_ns)
 
 static int compare(const void *a, const void *b)
 {
-    const uint32_t a_us = *(const uint32_t *)a;
-    const uint32_t b_us = *(const uint32_t *)b;
-    return (a_us > b_us) - (a_us < b_us);
+    return u64_compare(*(const uint32_t *)a, *(const uint32_t *)b);
 }
 
 /* Of two in the middle, the shorter: a host of three is not slow because one of its two peers is. */

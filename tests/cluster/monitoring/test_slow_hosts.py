@@ -1,4 +1,4 @@
-"""A host that is several times slower than its peers is named by status and in the metrics, and nothing else happens."""
+"""A host that is several times slower than its peers is named by status and the metrics, and nothing else happens."""
 
 import concurrent.futures
 import contextlib
@@ -33,7 +33,8 @@ class SlowHosts(unittest.TestCase):
             return {name for name in judgement(address) if name.startswith("member_slow")}
 
         def have_measured() -> bool:
-            return all(host["status"]["writer"]["recent_commit_us"] for host in hosts_of(cluster))
+            times_us = [host["status"]["writer"]["recent_commit_us"] or 0 for host in hosts_of(cluster)]
+            return min(times_us) >= DELAY_MS * 1000
 
         address = cluster.metrics_addresses()["s2"]
         must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
@@ -41,7 +42,7 @@ class SlowHosts(unittest.TestCase):
         for host in cluster.ids:
             (cluster.dir / f"{host}.delay").write_text(str(DELAY_MS))
         cluster.bench_begin("--mix", "w", "--keys", 20, "--clients", 4, "--rate", 20, "--run", "10m")
-        wait_until(have_measured, PATIENCE_S, "all hosts have measured their commits")
+        wait_until(have_measured, PATIENCE_S, "all hosts report slow commits")
         self.assertEqual(named(cluster), {})
 
         for host in cluster.ids[1:]:

@@ -9,6 +9,8 @@ from clusters import PEERS_TMP, ROOT, Cluster, Point, fail, run
 from comparison import Comparison, column
 
 HOSTS = [f"s{number}" for number in range(1, 6)]
+SLOW_HOSTS = ["s1"]
+NO_HOSTS: list[str] = []
 SLOW_MS = "100"
 BUSY_MS = "100", "0-200", "1000-2000"
 MINIMUM = 5 / 3  # values that a write with ec:3+2 sends
@@ -64,13 +66,13 @@ def case_slow(bench: Comparison) -> None:
 
     with slowed(bench, "slow", "--transactional").fresh() as cluster:
         for size in "256B", "64KiB":
-            results = bench.in_turns({"slow": ["s1"], "usual": []}, put_beside, times=3)
+            results = bench.in_turns({"slow": SLOW_HOSTS, "usual": NO_HOSTS}, put_beside, times=3)
             case = f"put {size}, one slow host"
             bench.add_sides(case, "median ms", "p50_ms", results, at_most=1.5)
             bench.add(case, "rounds", column(results["slow"], "rounds_per_write"), at_most=2.05)
         with subprocess.Popen(writes(cluster, "--rate", 50, "--run", "1h"), stdout=subprocess.DEVNULL) as load:
             try:
-                for case, hosts in ("status names the host", ["s1"]), ("and stops after its recovery", []):
+                for case, hosts in ("status names the host", SLOW_HOSTS), ("and stops after its recovery", NO_HOSTS):
                     time.sleep(0 if bench.options.quick else 20)  # until the hosts remember only the present state
                     delay(cluster, hosts, SLOW_MS)
                     bench.add(case, "s", [seconds_until_named(cluster, hosts)], at_most=NAMING_SECONDS_MAX)

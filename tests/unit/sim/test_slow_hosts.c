@@ -164,7 +164,7 @@ static void begin_with_little_room(struct calm *calm)
         struct store_txn *txn = host_begin(&calm->sim->hosts[i], STORE_READ);
         assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
         store_abort(txn);
-        store_set_quota(calm->sim->hosts[i].store, stats.used_bytes * 2 + 6 * FRAGMENT_BYTES, 0);
+        store_set_quota(calm->sim->hosts[i].store, stats.used_bytes * 2 + UINT64_C(6) * FRAGMENT_BYTES, 0);
     }
 }
 
