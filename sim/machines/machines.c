@@ -103,9 +103,16 @@ static void deploy(struct sim *sim)
     while (!nemesis_has_begun(sim) && !sim->is_broken)
         sim_pass(sim, 100 * MS);
     editors_require(sim, (struct sim_edit){.kind = EDIT_AUTO_REBUILD, .number = (uint32_t)draw_between(sim, 10, 20)});
+    const bool pauses = random_below(&sim->random, 4) == 0; /* so that `status` sees shards that are not as wanted */
+    if (pauses)
+        editors_require(sim, (struct sim_edit){.kind = EDIT_PAUSE});
     for (unsigned i = 0; i < sim->cluster.pool_count; i++)
         if (random_below(&sim->random, 8) > 0)
             editors_require(sim, (struct sim_edit){.kind = EDIT_SPREAD, .pool = sim->cluster.pools[i]});
+    if (pauses) {
+        audit_run(sim);
+        editors_require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+    }
     sim->nemesis.is_resting = false;
     sim->weather = weather;
 }
