@@ -413,7 +413,8 @@ static void pools_keep_their_numbers_if_these_are_free_and_settings_follow_their
         {SCOPE_POOL, {"p", 1}, "own", "kept"},          {SCOPE_POOL, {"q", 1}, "of-a-deleted-pool", "lost"},
         {SCOPE_POOL, {"q", 9}, "own", "kept"},          {SCOPE_POOL, {"merged", 0}, "own", "lost"},
         {SCOPE_POOL, {"here", 1}, "unknown", "lost"},   {SCOPE_HOST, {"s1", 0}, "own", "kept"},
-        {SCOPE_HOST, {"gone", 0}, "own", "lost"},
+        {SCOPE_HOST, {"gone", 0}, "own", "lost"},       {SCOPE_HOST, {"s1", 0}, "machine", "lost"},
+        {SCOPE_STATE, {"s1", 0}, "removed", "lost"},
     };
     open_world(5);
     add_present(pool_of("here", "repl:3", POOL_PLAIN, 1));
