@@ -76,6 +76,33 @@ const char *map_machine_of(const struct map *map, const struct host_id *id, cons
                                                             : address_machine(address, machine);
 }
 
+/* The setting that all other hosts have whose addresses name this machine; NULL: there are none, or they differ. */
+static const char *find_name_at(const struct map *map, const struct host_id *id, const char *machine)
+{
+    char other_machine[ADDRESS_BYTES_MAX + 1];
+    const char *name = NULL;
+    for (const struct map_host *other = map->hosts; machine[0] && other < map->hosts + map->host_count; other++) {
+        if (host_id_equal(&other->id, id) || strcmp(address_machine(other->address, other_machine), machine) != 0)
+            continue;
+        if (name && strcmp(name, other->machine) != 0)
+            return NULL;
+        name = other->machine;
+    }
+    return name;
+}
+
+void host_take_machine_of_mates(struct map_host *host, const char *former_address, const struct map *map)
+{
+    char machines[2][ADDRESS_BYTES_MAX + 1];
+    const char *name = find_name_at(map, &host->id, address_machine(host->address, machines[0]));
+    const char *former_name = find_name_at(map, &host->id, address_machine(former_address, machines[1]));
+    const bool has_moved = strcmp(machines[0], machines[1]) != 0;
+    if (name && (has_moved || !host->machine[0]))
+        memcpy(host->machine, name, sizeof host->machine);
+    else if (has_moved && former_name && strcmp(former_name, host->machine) == 0)
+        host->machine[0] = 0;
+}
+
 void host_take_rack_of_machine(struct map_host *host, const struct map *map)
 {
     char machines[2][ADDRESS_BYTES_MAX + 1];
@@ -105,7 +132,8 @@ struct domains domains_of(const struct map *map, enum domain_kind kind)
         for (; first < i; first++) {
             const bool is_in_rack = strcmp(map->hosts[first].rack, rack) == 0;
             const bool is_on_machine = machine[0] && strcmp(machines[first], machine) == 0;
-            if (kind == DOMAIN_MACHINE ? is_on_machine : is_in_rack && (rack[0] || is_on_machine))
+            if (kind == DOMAIN_MACHINE ? is_on_machine
+                                       : is_in_rack && (rack[0] || (is_on_machine && kind == DOMAIN_RACK)))
                 break;
         }
         domains.first[i] = (uint8_t)first;

@@ -20,12 +20,18 @@ const char *host_machine(const struct map_host *host, char machine[ADDRESS_BYTES
 /** The same for a host at this address, which the map may lack. `map` may be NULL. */
 const char *map_machine_of(const struct map *map, const struct host_id *id, const char *address,
                            char machine[ADDRESS_BYTES_MAX + 1]);
+/**
+ * For a host that is new, returns, or has moved from `former_address`, which may be "". It takes the setting of the
+ * other hosts with the same name in their addresses. If it moves away from such hosts, it loses their setting.
+ */
+void host_take_machine_of_mates(struct map_host *host, const char *former_address, const struct map *map);
 /** If other hosts of its machine have a rack, the host takes it. As a rack of its own, it would crowd that machine. */
 void host_take_rack_of_machine(struct map_host *host, const struct map *map);
 
 enum domain_kind {
-    DOMAIN_RACK,    /* for a host without a rack, its machine counts as one */
-    DOMAIN_MACHINE, /* see host_machine() */
+    DOMAIN_RACK,       /* for a host without a rack, its machine counts as one */
+    DOMAIN_MACHINE,    /* see host_machine() */
+    DOMAIN_RACK_ALONE, /* as release 0.3.0 counts racks: a host without one is a rack of its own */
 };
 
 struct domains {

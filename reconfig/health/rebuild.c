@@ -345,9 +345,11 @@ static bool add_returned(const struct cluster_view *view, const struct awaited_h
     struct map_host host = awaited->record.host;
     host.incarnation = awaited->incarnation;
     host_name_machine(&host, &view->settings);
+    host_take_machine_of_mates(&host, host.address, view->shards.map);
     host_take_rack_of_machine(&host, view->shards.map);
     if (!map_edit_add_host(edit, &host))
         return false;
+    map_edit_note_machine(edit, &host, &view->settings);
     map_edit_rejoin_pools(edit, &awaited->record);
     return true;
 }
@@ -555,24 +557,27 @@ static void sign(const struct step *step, const struct remedy *remedy, struct ma
         text_append(edited->reason, sizeof edited->reason, " and %u more", left_count);
 }
 
-static enum areg_error put_records(struct cluster_settings *settings, const void *removal)
+static enum areg_error put_changes(struct cluster_settings *settings, const void *arg)
 {
-    return removed_hosts_put(settings, removal);
+    const struct map_edit *edit = arg;
+    const struct host_removal removal = {edit->before, edit->removed, edit->map->time_ns, .is_automatic = true};
+    const enum areg_error error = map_edit_put_machines(edit, settings);
+    return error ? error : removed_hosts_put(settings, &removal);
 }
 
-/* Without a removal, the edit only drops the records of the hosts that are back in `map`. */
-static enum areg_error edit_settings(const struct step *step, const struct map *map, const struct host_removal *removal)
+/* Without a map's edit, it only drops the records of the hosts that are back in `map`. */
+static enum areg_error edit_settings(const struct step *step, const struct map *map, const struct map_edit *edit)
 {
     const struct settings_register to = inquiry_settings_register(step->inquiry, map);
     return settings_register_edit(
-        &to, &(struct settings_edit){.change = removal ? put_records : NULL, .arg = removal, .author = REBUILD_AUTHOR});
+        &to, &(struct settings_edit){.change = edit ? put_changes : NULL, .arg = edit, .author = REBUILD_AUTHOR});
 }
 
 /* Several hosts may try this at once. The write of the map is conditional, so only one of them succeeds. */
 static void write_edit(const struct step *step, const struct map_edit *edit)
 {
-    const struct host_removal removal = {edit->before, edit->removed, edit->map->time_ns, .is_automatic = true};
-    const enum areg_error error = is_none(edit->removed) ? AREG_OK : edit_settings(step, edit->before, &removal);
+    const enum areg_error error =
+        is_none(either(edit->removed, edit->renamed)) ? AREG_OK : edit_settings(step, edit->before, edit);
     if (error && !removed_hosts_cannot_be_stored(error)) {
         snprintf(step->news, REBUILD_WHY_BYTES, "no automatic rebuild yet: cannot write the cluster's settings: %s",
                  error_sentence(error));
@@ -614,13 +619,12 @@ void rebuild_step(struct rebuild_watch *watch, struct inquiry *inquiry, const st
     struct rebuild_outlook outlook = sort_hosts(view);
     struct awaited_hosts awaited;
     news[0] = 0;
-    /* After an outage, each host gets its whole time again. This host may be the one that was cut off. */
-    if (outlook.after_s == 0 || (is_outage(view, outlook.obstacle) && !PLANTED(PLANT_REBUILD_IN_OUTAGE))) {
+    /* After an outage or a failed round, each host gets its whole time again. This host may have been cut off. */
+    if (outlook.after_s == 0 || (is_outage(view, outlook.obstacle) && !PLANTED(PLANT_REBUILD_IN_OUTAGE)) ||
+        view->lacks_settings || awaited_hosts_ask(inquiry, view, &awaited) != AREG_OK) {
         watch->count = 0;
         return;
     }
-    if (view->lacks_settings || awaited_hosts_ask(inquiry, view, &awaited) != AREG_OK)
-        return;
     struct step step = {inquiry,
                         {view, &awaited, port_now_ns(inquiry->port), outlook.after_s, outlook.machine_after_s,
                          .down = outlook.down, .failed = outlook.failed},

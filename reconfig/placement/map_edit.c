@@ -139,6 +139,31 @@ bool map_edit_set_machine(struct map_edit *edit, const struct host_id *id, const
     return true;
 }
 
+void map_edit_note_machine(struct map_edit *edit, const struct map_host *host, const struct cluster_settings *settings)
+{
+    const int position = map_host_index(edit->map, &host->id);
+    struct map_host stored = *host;
+    host_name_machine(&stored, settings);
+    if (position < 0 || strcmp(stored.machine, host->machine) == 0)
+        return;
+    memcpy(edit->map->hosts[position].machine, host->machine, sizeof host->machine);
+    host_set_add(&edit->renamed, (unsigned)position);
+}
+
+enum areg_error map_edit_put_machines(const struct map_edit *edit, struct cluster_settings *settings)
+{
+    struct settings_field field = settings_field_of(FIELD_MACHINE);
+    enum areg_error error = AREG_OK;
+    for (unsigned i = 0; i < edit->map->host_count && !error; i++) {
+        if (!host_set_has(&edit->renamed, i))
+            continue;
+        field.owner = settings_owner_of_host(&edit->map->hosts[i].id);
+        snprintf(field.value, sizeof field.value, "%s", edit->map->hosts[i].machine);
+        error = cluster_settings_put(settings, &field);
+    }
+    return error;
+}
+
 bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32_t weight)
 {
     struct map_host *host = find_host(edit, id);
@@ -461,9 +486,10 @@ static bool some_pool_can_tolerate(const struct map *map, enum domain_kind kind)
 
 /*
  * The map tolerates as many failures as any pool, as far as there are hosts. It does without further copies if they
- * would crowd into a rack or machine whose loss a pool tolerates.
+ * would crowd into a rack or machine whose loss a pool tolerates. With DOMAIN_RACK_ALONE, machines do not count.
  */
-static struct code own_code(const struct map *map, const struct map_pool *own, const struct host_set *absent)
+static struct code own_code(const struct map *map, const struct map_pool *own, const struct host_set *absent,
+                            enum domain_kind racks)
 {
     unsigned host_count = 0;
     for (unsigned i = 0; i < map->host_count; i++)
@@ -474,7 +500,8 @@ static struct code own_code(const struct map *map, const struct map_pool *own, c
             needed_count = (unsigned)u64_max(needed_count, 2 * code_tolerance(pool->pool.code) + 1);
     const unsigned count_max =
         (unsigned)u64_min(u64_max(needed_count, OWN_COPY_COUNT_MIN), u64_min(host_count, MEMBER_COUNT_MAX));
-    for (enum domain_kind kind = DOMAIN_RACK; kind <= DOMAIN_MACHINE; kind++) {
+    for (unsigned turn = 0; turn < (racks == DOMAIN_RACK ? 2 : 1); turn++) {
+        const enum domain_kind kind = turn == 0 ? racks : DOMAIN_MACHINE;
         const bool is_needed = some_pool_can_tolerate(map, kind);
         for (unsigned count = count_max; is_needed && count >= needed_count; count--)
             if (domains_can_be_tolerated(map, kind, own, code_plain(count, 1), absent))
@@ -496,13 +523,19 @@ static struct host_set absent_hosts(const struct map *map, unsigned member_count
     return has_other ? absent : (struct host_set){0};
 }
 
-bool map_can_be_stronger(const struct map *map, const struct host_set *down)
+static bool can_be_stronger(const struct map *map, const struct host_set *down, enum domain_kind racks)
 {
     const struct map_pool *own = map_pool_of_shard(map, MAP_SHARD);
     const struct host_set absent = absent_hosts(map, own->pool.code.n, down);
-    const struct code code = own_code(map, own, &absent);
+    const struct code code = own_code(map, own, &absent, racks);
     return code_tolerance(code) > code_tolerance(own->pool.code) ||
-           (domains_fatal_rack(map, own) && domains_can_be_tolerated(map, DOMAIN_RACK, own, code, &absent));
+           (domains_fatal_rack(map, own) && domains_can_be_tolerated(map, racks, own, code, &absent));
+}
+
+/* A map that is as strong as release 0.3.0 would make it waits for an admin's edit. */
+bool map_can_be_stronger(const struct map *map, const struct host_set *down)
+{
+    return can_be_stronger(map, down, DOMAIN_RACK) && can_be_stronger(map, down, DOMAIN_RACK_ALONE);
 }
 
 /* Only an edit spreads the map over machines, so that an upgrade alone moves nothing. */
@@ -512,8 +545,8 @@ static void choose_own_code(struct map_edit *edit, struct map_pool *own)
     struct pool_edit *state = edit_of(edit, own);
     const struct host_set absent = absent_hosts(map, state->member_count, &edit->down);
     char machine[ADDRESS_BYTES_MAX + 1];
-    own->pool.code = own_code(map, own, &absent);
-    state->is_loose |= own->pool.code.n != state->member_count || map_can_be_stronger(map, &edit->down) ||
+    own->pool.code = own_code(map, own, &absent, DOMAIN_RACK);
+    state->is_loose |= own->pool.code.n != state->member_count || can_be_stronger(map, &edit->down, DOMAIN_RACK) ||
                        (domains_fatal_machine(map, own, machine) &&
                         domains_can_be_tolerated(map, DOMAIN_MACHINE, own, own->pool.code, &absent));
 }

@@ -24,7 +24,7 @@ struct map_edit {
     const struct map_pool *short_pool; /* after a refusal: the pool that would have too few hosts, or NULL */
     unsigned short_count;              /* the hosts that it would have; at least one */
     struct host_set removed;           /* by map_edit_remove_host(); the caller stores their records in the settings */
-    struct host_set renamed;           /* by map_edit_set_machine(); the caller stores their names there */
+    struct host_set renamed;           /* the caller stores their machines there, with map_edit_put_machines() */
 
     const struct map *before;
     struct pool_edit {
@@ -66,6 +66,10 @@ bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, con
 bool map_edit_set_rack(struct map_edit *edit, const struct host_id *id, const char *rack) MUST_USE;
 /** Its pools are placed anew, also if it has this name already. @machine  "": that of its address. */
 bool map_edit_set_machine(struct map_edit *edit, const struct host_id *id, const char *machine) MUST_USE;
+/** After a host was added: it is on `host->machine`, which is to be stored if the settings differ. Moves no slot. */
+void map_edit_note_machine(struct map_edit *edit, const struct map_host *host, const struct cluster_settings *settings);
+/** Store the names of the `renamed` hosts. AREG_ETOOBIG, AREG_ENOMEM. */
+enum areg_error map_edit_put_machines(const struct map_edit *edit, struct cluster_settings *settings) MUST_USE;
 /** @weight  0: the host stays in the map, without slots. */
 bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32_t weight) MUST_USE;
 /** Moves no slot. Hosts may exchange their addresses in one edit. */
@@ -109,7 +113,7 @@ void map_edit_leave_in_place(struct map_edit *edit, const struct config *present
 bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up) MUST_USE;
 /**
  * Whether any edit of this founded map, also an empty one, would let its own pool tolerate the loss of more hosts, or
- * of a rack. That happens when hosts return that were down during the last edit.
+ * of a rack. That happens when hosts return that were down during the last edit, and never by an upgrade alone.
  */
 bool map_can_be_stronger(const struct map *map, const struct host_set *down);
 

@@ -451,7 +451,7 @@ static enum exit_code run_ok_to_stop(struct call *call)
     enum exit_code code;
     struct stop_check check = {0};
     const struct flag flags[] = {
-        {"machine", 0, FLAG_TEXT, &check.machine, "NAME", "all hosts with this name in their address", 0, 0}, {0}};
+        {"machine", 0, FLAG_TEXT, &check.machine, "NAME", "all hosts of this machine: see host list", 0, 0}, {0}};
     if (!call_parse(call, flags, &code))
         return code;
     if (call->word_count == 0 && !check.machine)

@@ -41,15 +41,18 @@ static enum exit_code complete_newcomer(const struct edit *edit, struct map_host
     struct removed_host removed;
     const bool was_removed = removed_host_find(&edit->view.settings, edit->base, &host->id, &removed);
     const bool is_recalled = was_removed && edit->recalls_hosts;
-    const char *address = was_removed ? removed.host.address : first >= 0 ? cluster->hosts[first].address : "";
+    const char *former = known >= 0 ? edit->base->hosts[known].address : was_removed ? removed.host.address : "";
     if (!host->address[0])
-        snprintf(host->address, sizeof host->address, "%s", known >= 0 ? edit->base->hosts[known].address : address);
+        snprintf(host->address, sizeof host->address, "%s",
+                 former[0] || first < 0 ? former : cluster->hosts[first].address);
     if (!host->address[0])
         return admin_fail_with(edit->admin, EXIT_CODE_REFUSED, "the address of %s is missing: give %s@tcp://HOST:PORT",
                                host->id.text, host->id.text);
     host_name_machine(host, &edit->view.settings);
     if (edit->flags->machine)
         snprintf(host->machine, sizeof host->machine, "%s", edit->flags->machine);
+    else if (known < 0 || strcmp(former, host->address) != 0)
+        host_take_machine_of_mates(host, former, edit->base);
     if (!host->rack[0] && known < 0 && (is_recalled || first >= 0))
         memcpy(host->rack, is_recalled ? removed.host.rack : cluster->hosts[first].rack, sizeof host->rack);
     if ((!host->rack[0] || is_recalled) && known < 0)
@@ -162,6 +165,8 @@ static enum exit_code make(struct edit *edit, struct host_asked *newcomers)
     enum exit_code code = ask_newcomers(edit, newcomers);
     if (!code)
         code = edit->make(edit);
+    for (unsigned i = 0; i < edit->newcomer_count && !code; i++)
+        map_edit_note_machine(made, &edit->newcomers[i], &edit->view.settings);
     for (unsigned i = 0; i < edit->view.shards.count && !code; i++)
         if (edit->view.shards.at[i].has_current && !edit->view.shards.at[i].has_pending)
             map_edit_leave_in_place(made, &edit->view.shards.at[i].current);

@@ -3,7 +3,6 @@
 #include "core/cluster/domains.h"
 #include "reconfig/run/settings_access.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* The view has the hosts' copy. The register matters if no host keeps one, or a command has died before handing it on.
@@ -39,17 +38,7 @@ bool edit_renames_machines(const struct edit *edit)
 
 static enum areg_error put_names(struct cluster_settings *settings, const void *arg)
 {
-    const struct map_edit *made = &((const struct edit *)arg)->made;
-    struct settings_field field = settings_field_of(FIELD_MACHINE);
-    enum areg_error error = AREG_OK;
-    for (unsigned i = 0; i < made->map->host_count && !error; i++) {
-        if (!host_set_has(&made->renamed, i))
-            continue;
-        field.owner = settings_owner_of_host(&made->map->hosts[i].id);
-        snprintf(field.value, sizeof field.value, "%s", made->map->hosts[i].machine);
-        error = cluster_settings_put(settings, &field);
-    }
-    return error;
+    return map_edit_put_machines(&((const struct edit *)arg)->made, settings);
 }
 
 static enum areg_error put_all(struct cluster_settings *settings, const void *arg)

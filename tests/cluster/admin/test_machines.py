@@ -112,14 +112,15 @@ class Machines(unittest.TestCase):
         plan = must(cluster.reconfig("plan", "host", "remove", "s5", "s6"))
         self.assertIn(b"pool default does not tolerate the loss of machine", plan.stdout + plan.stderr)
 
-        must(cluster.reconfig("host", "set", "s1", "s2", "--rack", "r1"))
+        must(cluster.reconfig("host", "set", "s1", "s2", "--rack", "r1", "--machine", "m1"))
         place = f"tcp://{MACHINES[0]}:7707"
         newcomer = harness.start([cluster.program("aregd"), "--join", cluster.seeds, "--id", "s7", "--data",
                                   str(cluster.dir / "s7"), "--listen", place])
         self.addCleanup(harness.finish, newcomer, harness.COMMAND_SECONDS_MAX)
         self.addCleanup(newcomer.terminate)
         must(cluster.reconfig("host", "add", f"s7@{place}"))
-        self.assertEqual([host["rack"] for host in self.status()["hosts"] if host["id"] == "s7"], ["r1"])
+        self.assertEqual([(host["rack"], host["machine"]) for host in self.status()["hosts"] if host["id"] == "s7"],
+                         [("r1", "m1")])
 
         must(cluster.reconfig("host", "set", "s3", "s4", "s5", "s6", "--rack", "r2"))
         must(cluster.reconfig("pool", "create", "wide", "--code", "ec:4+2", "--shards", 1, "--plain"))

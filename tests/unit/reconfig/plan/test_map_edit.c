@@ -435,6 +435,43 @@ static void the_map_does_without_copies_that_would_crowd_onto_a_machine(void **s
     assert_int_equal(own_count(bench), 3);
 }
 
+/* Release 0.3.0 counts three racks here, and keeps three copies of the map. */
+static void the_map_does_not_grow_by_itself_because_hosts_share_a_machine(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 6, 0);
+    for (unsigned i = 0; i < 4; i++)
+        assert_true(map_edit_set_rack(&bench->edit, &bench->map->hosts[i].id, "a"));
+    assert_true(map_edit_set_code(&bench->edit, "default", code_plain(3, 1)));
+    commit(bench);
+    assert_int_equal(own_count(bench), 3);
+    snprintf(bench->map->hosts[5].address, sizeof bench->map->hosts[5].address, "tcp://h5:7601");
+    assert_false(map_can_be_stronger(bench->map, &(struct host_set){0}));
+}
+
+static void a_host_takes_and_leaves_the_name_of_a_machine_with_its_address(void **state)
+{
+    struct bench *bench = *state;
+    static const struct {
+        const char *former, *address, *name, *result;
+    } cases[] = {
+        {"", "tcp://h1:2", "", "m1"},
+        {"tcp://h1:2", "tcp://h1:2", "own", "own"},
+        {"tcp://h1:2", "tcp://h9:2", "m1", ""},
+        {"tcp://h8:2", "tcp://h9:2", "m1", "m1"}, /* Each disk has an address of its own. */
+        {"tcp://h8:2", "tcp://h2:2", "m1", ""},
+    };
+    assert_true(map_edit_set_machine(&bench->edit, &bench->map->hosts[0].id, "m1"));
+    commit(bench);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct map_host host = host_of(6, 0);
+        snprintf(host.address, sizeof host.address, "%s", cases[i].address);
+        snprintf(host.machine, sizeof host.machine, "%s", cases[i].name);
+        host_take_machine_of_mates(&host, cases[i].former, bench->map);
+        assert_string_equal(host.machine, cases[i].result);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -454,6 +491,8 @@ int main(void)
         TEST(an_incomplete_pool_that_blocks_a_removal_is_to_be_deleted),
         TEST(refusals_name_a_way_forward),
         TEST(any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight),
+        TEST(the_map_does_not_grow_by_itself_because_hosts_share_a_machine),
+        TEST(a_host_takes_and_leaves_the_name_of_a_machine_with_its_address),
         TEST(a_crowded_machine_is_left_alone_until_an_edit),
         TEST(the_map_does_without_copies_that_would_crowd_onto_a_machine),
     };
