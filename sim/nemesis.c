@@ -205,6 +205,15 @@ static bool has_rotted(const struct sim_config *config, uint32_t host_index)
     return voters_has(config->rotted, (unsigned)sequence_member(config, host_index));
 }
 
+/* Members that have yet to join a decided configuration. Beside rot, a read takes them for lost. */
+static struct voters members_late(const struct sim *sim, uint32_t number)
+{
+    const struct sim_config *config = config_of(sim, number);
+    const bool is_decided =
+        config->config.index > 0 && (sequence_contains(sim, number) || sequence_has_chosen(sim, number));
+    return is_decided ? voters_minus(voters_all(config->config.member_count), config->joined) : (struct voters){0};
+}
+
 /* Members without bit rot or a lost disk. */
 static struct voters members_sound(const struct sim *sim, uint32_t number)
 {
@@ -213,7 +222,7 @@ static struct voters members_sound(const struct sim *sim, uint32_t number)
     for (unsigned i = 0; i < config->config.member_count; i++)
         if (!sequence_has_forgotten(sim, number, i) && !voters_has(config->rotted, i))
             voters_add(&sound, i);
-    return sound;
+    return config->rotted.bits ? voters_minus(sound, members_late(sim, number)) : sound;
 }
 
 static bool has_registered(const struct sim *sim, uint32_t number)
@@ -551,7 +560,8 @@ static void strike_full(struct sim *sim)
 bool nemesis_may_rot(const struct sim *sim, uint32_t number, uint32_t host_index)
 {
     const struct sim_config *config = config_of(sim, number);
-    return has_rotted(config, host_index) || code_spare_count(config->config.code, members_sound(sim, number)) > 0;
+    const struct voters sound = voters_minus(members_sound(sim, number), members_late(sim, number));
+    return has_rotted(config, host_index) || code_spare_count(config->config.code, sound) > 0;
 }
 
 /* ---------------------------------------------------------------- dispatch */
