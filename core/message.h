@@ -65,6 +65,7 @@ enum message_kind {
     MESSAGE_READ_SETTINGS = 29,
     MESSAGE_WRITE_SETTINGS = 30, /* its digest is in `write_map` */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
+    MESSAGE_JOIN_LATE = 246,   /* another member serves `config`, encoded in `descriptor`, which names this host */
     MESSAGE_HAND_BACK = 247,   /* a tag is complete, and these members no longer need their handoffs */
     MESSAGE_RELEASE = 248,     /* a quorum serves `config`, so the kept data of its predecessors may be deleted */
     MESSAGE_HOLDS_PUT = 249,   /* the object pools of a restored directory have been put on hold */
@@ -496,7 +497,7 @@ struct reply {
     uint64_t ceiling_z;  /* LIST_KEYS, RESCUE: a crash may lift all tags to this. Clients before 0.3.0 skip it */
     bool needs_no_flush; /* never on the wire: a CLAIM has promised nothing that a crash must leave */
     bool is_crowded;     /* PUT_DATA: handoffs take much of the host's remaining room. Clients before 0.4.0 skip it */
-    uint32_t late_slot;  /* never on the wire: the request has made the host join the configuration in this slot late */
+    uint32_t late_slot;  /* never on the wire: the slot that a JOIN_LATE has taken, or 0 */
     union {
         struct hello_reply hello;
         struct tag_reply tag;
@@ -603,6 +604,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
     case MESSAGE_READ_SETTINGS: return ROW("read-settings", READERS, NETWORK, NO_VOTE, "0.4.0", 0);
     case MESSAGE_WRITE_SETTINGS: return ROW("write-settings", ADMINS, WRITER, NO_VOTE, "0.4.0", 0);
+    case MESSAGE_JOIN_LATE:     return ROW("join-late", NOBODY, WRITER, JUDGED, "0.4.0", TRAIT_NO_REPLY);
     case MESSAGE_HAND_BACK:     return ROW("hand-back", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_RELEASE:       return ROW("release", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
     case MESSAGE_HOLDS_PUT:     return ROW("holds-put", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);

@@ -126,6 +126,7 @@ static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
     /* FINALIZE goes to all members, not only to those that vote. */
     ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
     ask->question->begun_ns = now_ns;
+    ask->question->servers = (struct voters){0};
     if (ask->kind == ASK_ROLL_CALL)
         ask_wake_at(ask, now_ns + ASK_PATIENCE_NS); /* Perhaps no member answers. */
     return AREG_OK;
@@ -214,6 +215,7 @@ static void note_read(struct ask *ask, unsigned member_index, const struct confi
 {
     uint64_t *registered = ask->question->registered;
     ask->question->is_restored |= reply->is_restored;
+    voters_add(&ask->question->servers, member_index);
     for (unsigned i = 0; i < reply->incarnation_count; i++)
         if (reply->incarnations[i] != 0 && (registered[i] == 0 || i == member_index))
             registered[i] = reply->incarnations[i];

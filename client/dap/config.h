@@ -36,6 +36,7 @@ struct config_question {
     struct voters promisers;                               /* PREPARE: the members that have granted the ballot */
 
     bool is_restored;                      /* READ_CONFIG: set if a member's data comes from an accepted copy */
+    struct voters servers;                 /* READ_CONFIG: the members that have answered the latest one */
     uint64_t registered[MEMBER_COUNT_MAX]; /* READ_CONFIG: incarnations that the configuration does not name; or 0 */
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */

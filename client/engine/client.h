@@ -408,7 +408,11 @@ struct client_done {
     struct entry entry;
     bool is_complete;
     bool has_heard_all;
-    struct voters members; /* those that list it. LIST for a mender: those whose pages are the pieces */
+    /*
+     * Those that list it. LIST for a mender: those whose pages are the pieces. A look: those that serve the last
+     * configuration, pending or not; none if one of them was restored.
+     */
+    struct voters members;
     /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
     struct slice page; /* of core/register/key_page.h; the driver takes over the reference */
     bool has_more;

@@ -7,10 +7,11 @@ uint64_t optional_incarnation(const struct reconfiguration *reconfiguration, uns
     const int before = config_member_index(current, &reconfiguration->wanted.members[member_index].id);
     if (before < 0 || !voters_has(reconfiguration->optional, member_index))
         return 0;
-    if (reconfiguration->named_incarnations[member_index] != 0)
-        return reconfiguration->named_incarnations[member_index];
+    const uint64_t wanted = reconfiguration->named_incarnations[member_index];
     const uint64_t named = current->members[before].incarnation;
-    return named != 0 ? named : reconfiguration->question.registered[before];
+    if (named != 0) /* A new directory is no member that stays. */
+        return wanted == 0 || wanted == named ? named : 0;
+    return wanted != 0 ? wanted : reconfiguration->question.registered[before];
 }
 
 struct voters optional_members(const struct reconfiguration *reconfiguration)

@@ -33,6 +33,8 @@ void reconfigure_end(struct client *client, struct operation *operation, enum ar
     const bool is_decided = reconfiguration->step == STEP_LOOK_BEYOND || reconfiguration->step >= STEP_INSTALL;
     if (pending && (is_decided || reconfiguration->earlier))
         outcome->pending = slice_ref(pending->descriptor);
+    if (reconfiguration->goal == RECONFIGURE_LOOK && !reconfiguration->question.is_restored)
+        outcome->members = reconfiguration->question.servers;
     const struct transfer_progress moved = config_ask_progress(&reconfiguration->question, MEMBER_COUNT_MAX);
     outcome->moved_count = moved.register_count;
     outcome->moved_bytes = moved.bytes;

@@ -159,6 +159,11 @@ static void answer_read(struct service *service, struct peer *from, const struct
         heartbeat_take_roll_call(heartbeat_lock(service->heartbeat), clock_now_ns(), service->txn, request, &reply);
         heartbeat_unlock(service->heartbeat);
     }
+    /* The host may have joined the configuration late since the request was admitted. */
+    if (error == AREG_OK && !heartbeat_driver_admits(service->heartbeat, request)) {
+        slice_unref(&reply.payload);
+        reply = fence_refusal(host_fence_state(service->host), request);
+    }
     if (error == AREG_OK) {
         service->read_bytes += reply.payload.bytes;
         peers_count_reply(service->peers, &reply.payload);

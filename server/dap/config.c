@@ -274,6 +274,13 @@ static bool is_described(const struct request *request, struct config_id cluster
            config->shard == request->shard && config_id_equal(config->cluster, cluster);
 }
 
+static bool may_join(const struct joiner *joiner, const struct config *config)
+{
+    const int member_index = config_member_index(config, &joiner->host);
+    return member_index >= 0 && config->members[member_index].incarnation == joiner->incarnation &&
+           dap_answer_of(config->code);
+}
+
 enum areg_error config_validate_join(struct store_txn *txn, const struct joiner *joiner, const struct request *request,
                                      struct reply *reply, struct config *joined, struct config_effect *effect)
 {
@@ -303,13 +310,29 @@ enum areg_error config_validate_join(struct store_txn *txn, const struct joiner 
         reply->status = REPLY_RETIRED;
         return config_final_get(txn, joined->shard, &reply->next);
     }
-    const int member_index = config_member_index(joined, &joiner->host);
-    if (member_index < 0 || joined->members[member_index].incarnation != joiner->incarnation ||
-        !dap_answer_of(joined->code))
+    if (!may_join(joiner, joined))
         reply->status = REPLY_INVALID;
     else
         effect->is_news = true;
     return AREG_OK;
+}
+
+enum areg_error config_validate_late_join(struct store_txn *txn, const struct joiner *joiner,
+                                          const struct request *note, struct config *joined, bool *is_missing)
+{
+    struct config final;
+    uint32_t slot;
+    bool is_known;
+    *is_missing = false;
+    if (!is_described(note, joiner->cluster, joined) || !may_join(joiner, joined))
+        return AREG_OK;
+    enum areg_error error = store_config_find(txn, joined->id, &slot);
+    if (error != AREG_ENOTFOUND)
+        return error;
+    error = final_decode(txn, joined->shard, &final, &is_known);
+    *is_missing =
+        error == AREG_OK && (!is_known || final.index < joined->index || config_id_equal(final.id, joined->id));
+    return error;
 }
 
 /*

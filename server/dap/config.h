@@ -86,6 +86,9 @@ struct joiner {
  */
 enum areg_error config_validate_join(struct store_txn *txn, const struct joiner *joiner, const struct request *request,
                                      struct reply *reply, struct config *joined, struct config_effect *effect) MUST_USE;
+/** JOIN_LATE. `*is_missing`: the configuration names the joiner, which has neither stored it nor a later final one. */
+enum areg_error config_validate_late_join(struct store_txn *txn, const struct joiner *joiner,
+                                          const struct request *note, struct config *joined, bool *is_missing) MUST_USE;
 
 /**
  * FINALIZE: record the configuration, decoded into `*final`, if it is later than the stored one. If `is_news` is set,

@@ -162,36 +162,35 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
 }
 
 /*
- * Only a host that is still in an earlier configuration has missed the join. Any other has had this one before, or
- * was restored, and may have forgotten what it has acknowledged there.
+ * An accepted copy passes the fence, so it must not join what its original may have served. It has joined the parent
+ * since its restore only if the configuration is younger than that.
  */
-static bool has_missed_join(const struct replica *replica, const struct config *decided)
+static enum areg_error may_have_served(const struct replica *replica, struct store_txn *txn,
+                                       const struct config *config, bool *may_have)
 {
-    const int own = config_member_index(decided, &replica->host);
-    if (own < 0 || !dap_answer_of(decided->code) ||
-        (decided->members[own].incarnation != replica->incarnation && !PLANTED(PLANT_JOINS_LATE_EMPTIED)))
-        return false;
-    const struct membership *known = memberships_of_shard(&replica->memberships, decided->shard);
-    for (; known; known = memberships_older(known))
-        if (known->stage == MEMBERSHIP_ACTIVE && known->config.index < decided->index && !known->is_restored)
-            return true;
-    return false;
+    uint32_t last_slot;
+    const enum areg_error error = keep_last_slot(txn, &last_slot);
+    const struct membership *parent = memberships_find(&replica->memberships, config->shard, config->parent);
+    *may_have = error == AREG_OK && (!parent || parent->is_restored);
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
 
-/* The request has shown a decided configuration (docs/internals/protocol.md, "Joining late"). */
-static enum areg_error join_if_missed(struct replica *replica, struct store_txn *txn, const struct request *request,
-                                      struct reply *reply)
+/* Handle MESSAGE_JOIN_LATE (docs/internals/protocol.md, "Joining late"). */
+static enum areg_error join_late(struct replica *replica, struct store_txn *txn, const struct request *note,
+                                 struct reply *reply)
 {
-    struct config decided;
-    uint32_t slot;
-    if (config_decode(request->descriptor, &decided) != AREG_OK || !has_missed_join(replica, &decided) ||
-        !has_room_to_join(replica))
-        return AREG_OK;
-    const enum areg_error error = store_config_find(txn, decided.id, &slot);
-    if (error != AREG_ENOTFOUND)
+    const struct joiner joiner = {
+        .cluster = replica->cluster->digest, .host = replica->host, .incarnation = replica->incarnation};
+    struct config joined;
+    bool is_missing;
+    bool is_doubtful = false;
+    enum areg_error error = config_validate_late_join(txn, &joiner, note, &joined, &is_missing);
+    if (error == AREG_OK && is_missing && !PLANTED(PLANT_JOINS_LATE_RESTORED))
+        error = may_have_served(replica, txn, &joined, &is_doubtful);
+    if (error != AREG_OK || !is_missing || is_doubtful || !has_room_to_join(replica))
         return error;
     replica->worker_gets_news = true;
-    return add_membership(replica, txn, &decided, request->descriptor, &reply->late_slot);
+    return add_membership(replica, txn, &joined, note->descriptor, &reply->late_slot);
 }
 
 /* `final` is finalized: end this membership's transfer unless it is later, and retire it if it is older or a rival. */
@@ -264,8 +263,6 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     error = configurations_touch(replica, final.shard);
     if (error == AREG_OK)
         error = keep_on_finalize(memberships, txn, &final, earlier, replica->found_slot);
-    if (error == AREG_OK)
-        error = join_if_missed(replica, txn, request, reply);
     struct membership *known = memberships_of_shard(memberships, final.shard);
     for (; known && error == AREG_OK; known = memberships_older(known))
         error = supersede(replica, known, txn, &final, request->descriptor);
@@ -303,6 +300,8 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
         reply->status = REPLY_INVALID;
     else if (request->kind == MESSAGE_JOIN)
         error = join(replica, txn, request, reply);
+    else if (request->kind == MESSAGE_JOIN_LATE)
+        error = join_late(replica, txn, request, reply);
     else if (request->kind == MESSAGE_WRITE_HISTORY)
         error = history_answer_write(txn, replica->cluster->digest, request, reply);
     else if (request->kind == MESSAGE_RELEASE)
@@ -362,8 +361,6 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
             hint_feed_add_change(&replica->hints, request->shard, seat->slot, HINT_SUCCESSOR);
         error = config_answer_write(seat, request, reply, &effect);
         memberships_find(&replica->memberships, request->shard, request->config)->has_heard_successor = true;
-        if (error == AREG_OK && reply->status == REPLY_OK)
-            error = join_if_missed(replica, seat->txn, request, reply);
         break;
     case MESSAGE_PREPARE:
         error = config_answer_prepare(seat, request, reply);

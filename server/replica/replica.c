@@ -439,7 +439,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         return AREG_OK;
     replica->worker_gets_news |= request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_REGISTERED;
     if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY ||
-        request->kind == MESSAGE_RELEASE)
+        request->kind == MESSAGE_RELEASE || request->kind == MESSAGE_JOIN_LATE)
         return configurations_answer_host(replica, txn, request, reply);
     struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))

@@ -1,6 +1,7 @@
 #include "server/tasks/config_poll.h"
 
 #include "core/base/check.h"
+#include "core/plant.h"
 #include "server/tasks/places.h"
 
 #include <string.h>
@@ -15,12 +16,13 @@
 #define PATIENCE_NS UINT64_C(10000000000)
 
 struct shard_poll {
-    bool is_polled;       /* otherwise it is removed when no operation runs */
-    bool is_refused;      /* the latest configuration names another incarnation of the host */
-    uint32_t noted_index; /* of the finalized configuration in its last note */
-    uint64_t noted_load;  /* `load_count` then. After a load the note is repeated: the writer may have dropped it */
-    uint64_t due_ns;      /* 0: not chosen yet */
-    uint64_t id;          /* of the running operation; 0: none */
+    bool is_polled;        /* otherwise it is removed when no operation runs */
+    bool is_refused;       /* the latest configuration names another incarnation of the host */
+    uint32_t noted_index;  /* of the finalized configuration in its last note */
+    uint32_t missed_index; /* of the last finalized configuration that the host was found not to have joined */
+    uint64_t noted_load;   /* `load_count` then. After a load the note is repeated: the writer may have dropped it */
+    uint64_t due_ns;       /* 0: not chosen yet */
+    uint64_t id;           /* of the running operation; 0: none */
 };
 
 struct config_poll {
@@ -91,6 +93,31 @@ static bool want_others(struct config_poll *poll, const struct config_snapshot *
     return true;
 }
 
+static bool has_joined(const struct config_snapshot *configs, struct config_id id)
+{
+    for (uint32_t i = 0; i < configs->joined_count; i++)
+        if (config_id_equal(configs->joined[i].id, id))
+            return true;
+    return false;
+}
+
+/* The host may join such a shard late. It looks once for each finalization that it learns of, and then as usual. */
+static bool want_missed(struct config_poll *poll, const struct config_snapshot *configs)
+{
+    for (const struct config_entry *final = configs->final; final < configs->final + configs->final_count; final++) {
+        if (final->named_incarnation != poll->task.host->self.incarnation ||
+            map_has_dropped(configs->map, final->shard) || has_joined(configs, final->id))
+            continue;
+        struct shard_poll *shard = want(poll, final->shard);
+        if (!shard)
+            return false;
+        if (shard->missed_index != final->index)
+            shard->due_ns = poll->due_ns = AT_ONCE_NS;
+        shard->missed_index = final->index;
+    }
+    return true;
+}
+
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     (void)txn;
@@ -113,7 +140,7 @@ static bool follow(struct config_poll *poll)
         struct shard_poll *shard = shards->entries[i].slot;
         shard->is_polled = shard->is_refused && !map_has_dropped(configs->map, shards->entries[i].shard);
     }
-    bool has_memory = want_others(poll, configs);
+    bool has_memory = want_others(poll, configs) && want_missed(poll, configs);
     for (uint32_t i = 0; i < configs->joined_count && has_memory; i++)
         has_memory = map_has_dropped(configs->map, configs->joined[i].shard) || want(poll, configs->joined[i].shard);
     for (uint32_t i = shards->count; i-- > 0 && has_memory;) {
@@ -199,29 +226,23 @@ static void hear(struct task *task, struct slice descriptor)
     shard->noted_load = poll->load_count;
 }
 
-/* Whether the configuration names this directory, which has not joined it. */
-static bool has_missed_join(const struct task *task, struct slice descriptor, struct config *config)
+/*
+ * If no other member serves the configuration, all may be old copies of directories that have served it. Together they
+ * would pass for an empty quorum. Returns whether the host is to join.
+ */
+static bool join_if_missed(struct task *task, const struct client_done *done)
 {
-    const struct config_snapshot *configs = ((const struct config_poll *)task)->configs;
+    const struct slice descriptor = done->pending.bytes > 0 ? done->pending : done->current;
     const struct registration *self = &task->host->self;
-    const int own = config_decode(descriptor, config) == AREG_OK ? config_member_index(config, &self->host) : -1;
-    if (own < 0 || config->members[own].incarnation != self->incarnation)
+    struct config last;
+    const int own = config_decode(descriptor, &last) == AREG_OK ? config_member_index(&last, &self->host) : -1;
+    if (own < 0 || last.members[own].incarnation != self->incarnation ||
+        has_joined(((struct config_poll *)task)->configs, last.id) ||
+        (done->members.bits == 0 && !PLANTED(PLANT_JOINS_LATE_ALONE)))
         return false;
-    for (uint32_t i = 0; i < configs->joined_count; i++)
-        if (config_id_equal(configs->joined[i].id, config->id))
-            return false;
-    return true;
-}
-
-/* The host joins late when it stores the successor. The next poll repeats a lost note. */
-static void hear_pending(struct task *task, struct slice descriptor)
-{
-    struct config pending;
-    if (has_missed_join(task, descriptor, &pending))
-        (void)task_note(task, &(struct request){.kind = MESSAGE_WRITE_CONFIG,
-                                                .shard = pending.shard,
-                                                .config = pending.parent,
-                                                .descriptor = descriptor});
+    const struct request note = {
+        .kind = MESSAGE_JOIN_LATE, .shard = last.shard, .config = last.id, .descriptor = descriptor};
+    return task_note(task, &note);
 }
 
 void config_poll_hear(struct task *other, const struct client_done *done)
@@ -239,10 +260,8 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     ((struct shard_poll *)entry->slot)->id = 0;
     place_list_give(&((struct config_poll *)task)->running, entry->shard);
     /* A configuration may lack a quorum until this host has joined it. */
-    struct config current;
-    if (done->error == AREG_OK || has_missed_join(task, done->current, &current))
+    if (join_if_missed(task, done) || done->error == AREG_OK)
         hear(task, done->current);
-    hear_pending(task, done->pending);
 }
 
 static void check(const struct task *task)

@@ -127,8 +127,8 @@ static enum shard_state take_config(const struct map *map, struct shard_work *wo
             voters_remove(&work->receivers, (unsigned)(place - work->wanted));
     }
     work->keepers = voters_minus(voters_all(code.n), work->receivers);
-    work->may_renew_unnamed =
-        current.members[0].incarnation == 0 && work->receivers.bits == 0 && current.kind == work->pool->kind;
+    work->may_renew_unnamed = current.members[0].incarnation == 0 && work->receivers.bits == 0 &&
+                              current.kind == work->pool->kind && current.delta == work->pool->delta;
     /* Without new fragments, all members have the same work. */
     if (work->receivers.bits == 0)
         work->receivers = voters_all(code.n);

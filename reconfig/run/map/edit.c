@@ -141,6 +141,20 @@ enum exit_code edit_verdict(const struct edit *edit, bool is_made)
     return is_made ? EXIT_CODE_OK : admin_fail_with(edit->admin, EXIT_CODE_REFUSED, "%s", edit->made.why);
 }
 
+/* A host that has missed a change, and cannot join it late, is a member with the right incarnation already. */
+static struct voters newcomers_that_missed(const struct edit *edit, const struct config *config)
+{
+    struct voters members = {0};
+    for (const struct map_host *named = edit->newcomers; named < edit->newcomers + edit->newcomer_count; named++) {
+        const struct host_asked *host = hosts_find(edit->view.hosts, edit->view.host_count, &named->id);
+        const int position = host ? config_member_index(config, &named->id) : -1;
+        if (position >= 0 && config->members[position].incarnation == named->incarnation &&
+            member_state(config, (unsigned)position, host) == MEMBER_SILENT)
+            voters_add(&members, (unsigned)position);
+    }
+    return members;
+}
+
 static enum exit_code make(struct edit *edit, struct host_asked *newcomers)
 {
     struct map_edit *made = &edit->made;
@@ -168,6 +182,9 @@ static enum exit_code make(struct edit *edit, struct host_asked *newcomers)
     for (unsigned i = 0; i < edit->newcomer_count && !code; i++)
         map_edit_note_machine(made, &edit->newcomers[i], &edit->view.settings);
     for (unsigned i = 0; i < edit->view.shards.count && !code; i++)
+        if (edit->view.shards.at[i].has_current && newcomers_that_missed(edit, &edit->view.shards.at[i].current).bits)
+            map_edit_renew(made, &edit->view.shards.at[i].current);
+    for (unsigned i = 0; i < edit->view.shards.count && !code; i++)
         if (edit->view.shards.at[i].has_current && !edit->view.shards.at[i].has_pending)
             map_edit_leave_in_place(made, &edit->view.shards.at[i].current);
     return code ? code : edit_verdict(edit, map_edit_finish(made));
@@ -181,6 +198,14 @@ static enum exit_code check_as_apply(struct edit *edit)
     edit->proposal.is_forced = edit->flags->is_forced;
     if (code || edit->problems.count > 0 || edit->proposal.plan_count == 0)
         return code;
+    for (struct plan *plan = edit->proposal.plans; plan < edit->proposal.plans + edit->proposal.plan_count; plan++) {
+        for (struct voters left = newcomers_that_missed(edit, &plan->base); left.bits;) {
+            const int position = config_member_index(&plan->wanted, &plan->base.members[voters_take_first(&left)].id);
+            if (position >= 0)
+                voters_add(&plan->renewed, (unsigned)position);
+        }
+        plan_settle(plan);
+    }
     code = proposal_check(edit->admin, shards, &edit->proposal, &edit->problems);
     if (!code && edit->problems.count == 0)
         forecast_reach(edit->admin, shards, &edit->proposal, &edit->problems);

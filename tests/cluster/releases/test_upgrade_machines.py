@@ -71,9 +71,12 @@ class Upgrade(unittest.TestCase):
             self.hosts[host].kill()
         self.check_values()
 
-    def test_a_rebuild_waits_for_members_of_the_release_or_leaves_a_way_forward(self):
+    def rebuild_without_s1(self, has_map):
+        """s1 returns with the old release, and so cannot join."""
         cluster = self.cluster
         self.found({f"s{i}": f"tcp://127.0.0.1:{7700 + i}" for i in range(1, 6)}, code="ec:3+2", shards=2)
+        if has_map:
+            must(cluster.with_programs(self.old).reconfig("host", "set", "s1", "--weight", 2))
         for host in ("s3", "s4"):
             self.run_host(host, NEW)
         for host in ("s1", "s5"):
@@ -87,12 +90,24 @@ class Upgrade(unittest.TestCase):
         harness.wait_until(lambda: b"3 of 5 members up" in cluster.reconfig("status").stdout, 60, "s2 serves")
         must(cluster.reconfig("apply", "replace", "s5", "s5"))
         self.run_host("s1", self.old)
-        advice = b"next: run: areg-reconfig apply replace s1 s1"
-        harness.wait_until(lambda: advice in cluster.reconfig("status").stdout, 60, "status names the next step")
-        must(cluster.reconfig("apply", "replace", "s1", "s1"))
+        harness.wait_until(lambda: b"data is gone" in cluster.reconfig("status").stdout, 60, "s1 is noticed")
+
+    def check_two_losses(self):
+        upgrades.await_health(self.cluster)
         for host in ("s2", "s3"):
             self.hosts[host].kill()
         self.check_values()
+
+    def test_a_member_that_has_missed_a_rebuild_joins_after_its_upgrade(self):
+        self.rebuild_without_s1(has_map=False)
+        self.run_host("s1", NEW)
+        self.check_two_losses()
+
+    def test_status_names_the_command_that_rebuilds_a_member_which_cannot_join(self):
+        self.rebuild_without_s1(has_map=True)
+        advice = re.search(r"next: run: areg-reconfig (.*)", self.cluster.reconfig("status").stdout.decode())
+        must(self.cluster.reconfig(*shlex.split(advice[1])))
+        self.check_two_losses()
 
 
 if __name__ == "__main__":
