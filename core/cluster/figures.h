@@ -68,6 +68,8 @@
 
 /* Since 0.4.0. */
 #define FIGURE_MOUNT "mount"
+#define FIGURE_FOUNDER "founder"
+#define FIGURE_FIRST_REBUILD_AFTER_S "settings.first_map.auto_rebuild"
 #define FIGURE_PENDING "pending"
 #define FIGURE_HAS_LOST_FILES "has_lost_files"
 

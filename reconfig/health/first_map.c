@@ -279,3 +279,48 @@ bool first_map_step(struct inquiry *inquiry, uint32_t rebuild_after_s, char news
     view_drop(&view);
     return !is_over;
 }
+
+bool first_map_spreads(const struct map *map, const struct map_pool *pool)
+{
+    return shard_is_genesis(pool->pool.shard_first) && !pool->is_on_all && pool->pool.code.n < map->host_count;
+}
+
+/* Any host may tell of its settings, since the one with the duty may be missing. */
+static bool is_due(const struct cluster_view *view, uint64_t *rebuild_after_s)
+{
+    const struct map *map = view->shards.map;
+    const struct host_asked *host = view->hosts;
+    while (host < view->hosts + view->host_count && !(host_is_there(host) && host->status.founds_map))
+        host++;
+    if (host == view->hosts + view->host_count || wants_change(map) || has_changed_shard(&view->shards))
+        return false;
+    *rebuild_after_s = map_rebuild_after_s(map) == 0 ? host->status.first_rebuild_after_s.value : 0;
+    bool has_work = *rebuild_after_s > 0;
+    for (unsigned i = 0; i < map->pool_count; i++)
+        has_work |= first_map_spreads(map, &map->pools[i]);
+    return has_work;
+}
+
+enum areg_error first_map_find_delay(struct inquiry *inquiry, const struct cluster_view *view,
+                                     struct first_map_delay *delay)
+{
+    const struct map *map = view->shards.map;
+    *delay = (struct first_map_delay){0};
+    if (!is_due(view, &delay->rebuild_after_s))
+        return AREG_OK;
+    struct host_asked *spares = calloc(map->host_count, sizeof *spares);
+    if (!spares)
+        return AREG_ENOMEM;
+    unsigned count = 0;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        if (!hosts_find(view->hosts, view->host_count, &host->id))
+            spares[count++] = host_query(&host->id, host->address, DIRECT_AWAITED);
+    const enum areg_error error = count > 0 ? hosts_ask(inquiry, spares, count, inquiry_answer_ns(inquiry)) : AREG_OK;
+    for (unsigned i = 0; i < map->host_count && !error; i++) {
+        const struct host_asked *member = hosts_find(view->hosts, view->host_count, &map->hosts[i].id);
+        if (map->hosts[i].weight > 0 && !host_is_there(member ? member : hosts_find(spares, count, &map->hosts[i].id)))
+            host_set_add(&delay->missing, i);
+    }
+    hosts_free(spares, count);
+    return error;
+}

@@ -38,4 +38,15 @@ bool first_map_is_duty_of(const struct map *map, const struct host_id *id);
  */
 bool first_map_step(struct inquiry *inquiry, uint32_t rebuild_after_s, char news[FIRST_MAP_NEWS_BYTES]);
 
+/** What keeps the hosts from making the first map. */
+struct first_map_delay {
+    struct host_set missing;  /* by position in the view's map: they do not answer; empty: there is no delay */
+    uint64_t rebuild_after_s; /* that is still to be set; 0: none */
+};
+/** It asks the hosts that the view lacks, if the first map is due. AREG_ENOMEM, AREG_ECANCELED. */
+enum areg_error first_map_find_delay(struct inquiry *inquiry, const struct cluster_view *view,
+                                     struct first_map_delay *delay) MUST_USE;
+/** Whether the first map is still to spread this pool. */
+bool first_map_spreads(const struct map *map, const struct map_pool *pool);
+
 #endif

@@ -41,6 +41,8 @@ static const struct row ROWS[] = {
     {FIGURE_GENESIS, ROW_TEXT, AT(genesis), NULL},
     {FIGURE_UPTIME_S, ROW_NUMBER, AT(status.uptime_s), NULL},
     {FIGURE_MOUNT, ROW_TEXT, AT(status.mount), NULL},
+    {FIGURE_FOUNDER, ROW_EQUALS, AT(status.founds_map), "hosts"},
+    {FIGURE_FIRST_REBUILD_AFTER_S, ROW_NUMBER, AT(status.first_rebuild_after_s), NULL},
     {FIGURE_METRICS_ADDRESS, ROW_TEXT, AT(status.metrics_address), NULL},
     {FIGURE_SYNC, ROW_EQUALS, AT(status.skips_sync), "none"},
     {FIGURE_IS_READY, ROW_EQUALS, AT(status.is_unready), "false"},

@@ -36,6 +36,8 @@ struct host_status {
     struct status_number uptime_s;
     struct json_field metrics_address;
     struct json_field mount;
+    bool founds_map;                            /* by its settings, the hosts make the first map */
+    struct status_number first_rebuild_after_s; /* of that map; 0: never */
     bool skips_sync;
     bool is_unready;
     bool has_lost_data;

@@ -57,7 +57,7 @@ struct metrics {
     int64_t scrub_age_s, recent_commit_us;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
-    const char *metrics_address, *mount, *clock_id;
+    const char *metrics_address, *mount, *founder, *clock_id;
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up, *stuck_intent;
     uint64_t map_serial, restored_serial, kept_tombstone_count;
@@ -125,6 +125,7 @@ static const struct metric METRICS[] = {
     TEXT("address", address, "where the host listens", .label = "address"),
     TEXT(FIGURE_METRICS_ADDRESS, metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
     TEXT(FIGURE_MOUNT, mount, "the mount point of its disk, if `storage.mount` is set; since 0.4.0"),
+    TEXT(FIGURE_FOUNDER, founder, "`hosts`, if that is its setting `first_map.founder`; since 0.4.0"),
     GAUGE(FIGURE_IS_READY, "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
     GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
     TEXT("clock_id", clock_id, "identifies the host's monotonic clock, for histories of several machines; since 0.2.0"),

@@ -23,6 +23,7 @@ static void derive_process(struct metrics *sample, struct host *host, struct sta
 {
     sample->metrics_address = host->metrics_address;
     sample->mount = host_settings(host).mount;
+    sample->founder = host_settings(host).founder == FOUNDER_HOSTS ? "hosts" : NULL;
     sample->has_store = host->store != NULL;
     sample->has_lost_files = host->store && store_has_lost_files(host->store);
     sample->has_key = host->keyring != NULL;

@@ -203,8 +203,10 @@ static void print_text_status(const struct admin *admin, const struct cluster_st
     fputc('\n', to);
     pools_print(to, &status->next, call->flags.verbose);
     rebalancing_print(to, view);
-    if (!admin->pool_name)
+    if (!admin->pool_name) {
         rebuild_print(to, view, &status->awaited);
+        first_map_print(to, view->shards.map, &status->first_map);
+    }
     fputc('\n', to);
     findings_print_warnings(to, admin->inquiry->cluster, view);
     tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
@@ -349,8 +351,10 @@ static void print_json_status(const struct admin *admin, const struct cluster_st
     json_end_array(&json);
     print_map_json(&json, view);
     pools_print_json(&json, view);
-    if (!admin->pool_name)
+    if (!admin->pool_name) {
         rebuild_print_json(&json, "auto_rebuild", view, &status->awaited);
+        first_map_print_json(&json, "first_map_waits_for", view->shards.map, &status->first_map);
+    }
     census_print_json(&json, view, &status->census);
     print_security_json(&json, status);
     open_restore_print_json(&json, restore);

@@ -8,6 +8,8 @@
 #include "core/text/units.h"
 #include "reconfig/health/rebuild.h"
 
+#include <inttypes.h>
+
 static const char *print_age(uint64_t time_ns, char age[UNITS_TEXT_BYTES])
 {
     const uint64_t now_ns = clock_wall_ns();
@@ -153,4 +155,29 @@ void rebuild_print_json(struct json_writer *json, const char *name, const struct
     json_text(json, "last", rebuild_last_ns(map) > 0 ? map->reason : "");
     print_awaited_json(json, view, awaited);
     json_end_object(json);
+}
+
+void first_map_print(FILE *to, const struct map *map, const struct first_map_delay *delay)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (host_set_has(&delay->missing, i))
+            fprintf(to, "%s %s (%s)", count++ == 0 ? "warning: the first map waits for the start of" : ",",
+                    map->hosts[i].id.text, map->hosts[i].address);
+    if (count == 0)
+        return;
+    fprintf(to, "; until then, %s\n  start %s, or go on without %s:\n",
+            delay->rebuild_after_s > 0 ? "there is no automatic rebuild" : "the pools are not spread over all hosts",
+            count == 1 ? "that host" : "these hosts", count == 1 ? "it" : "them");
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (first_map_spreads(map, pool))
+            fprintf(to, "    areg-reconfig pool set %s --on all\n", pool->pool.name);
+    if (delay->rebuild_after_s > 0)
+        fprintf(to, "    areg-reconfig auto-rebuild %" PRIu64 "s\n", delay->rebuild_after_s);
+}
+
+void first_map_print_json(struct json_writer *json, const char *name, const struct map *map,
+                          const struct first_map_delay *delay)
+{
+    print_hosts_json(json, name, map, &delay->missing);
 }

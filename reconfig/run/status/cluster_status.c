@@ -95,6 +95,8 @@ enum exit_code cluster_status_take(struct admin *admin, struct cluster_status *s
     status->late_host = find_late_host(view);
     census_take(view, &status->census);
     next_step_take(view, admin->pool_name, &status->next);
-    return admin->pool_name ? EXIT_CODE_OK
-                            : admin_fail(admin, awaited_hosts_ask(admin->inquiry, view, &status->awaited));
+    if (admin->pool_name)
+        return EXIT_CODE_OK;
+    code = admin_fail(admin, first_map_find_delay(admin->inquiry, view, &status->first_map));
+    return code ? code : admin_fail(admin, awaited_hosts_ask(admin->inquiry, view, &status->awaited));
 }

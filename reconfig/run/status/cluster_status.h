@@ -4,6 +4,7 @@
 
 #include "reconfig/health/awaited.h"
 #include "reconfig/health/census.h"
+#include "reconfig/health/first_map.h"
 #include "reconfig/health/health.h"
 #include "reconfig/run/admin.h"
 #include "reconfig/run/security/keyless.h"
@@ -16,6 +17,7 @@ struct cluster_status {
     struct census census;
     struct next_step next;
     struct awaited_hosts awaited;
+    struct first_map_delay first_map;
 
     enum exposure exposure;
     unsigned adrift_count;
