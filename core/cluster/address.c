@@ -133,6 +133,11 @@ const char *address_split(const char *address, char host[ADDRESS_BYTES_MAX + 1])
     return colon + 1;
 }
 
+unsigned long address_port(const char *address)
+{
+    return strtoul(strrchr(address, ':') + 1, NULL, 10);
+}
+
 enum address_scope address_scope(const char *address)
 {
     char host[ADDRESS_BYTES_MAX + 1];
@@ -155,6 +160,14 @@ const char *address_machine(const char *address, char machine[ADDRESS_BYTES_MAX 
         fold_name(machine);
     }
     return machine;
+}
+
+bool address_names_equal(const char *a, const char *b)
+{
+    size_t i = 0;
+    while (a[i] && tolower((unsigned char)a[i]) == tolower((unsigned char)b[i]))
+        i++;
+    return a[i] == b[i];
 }
 
 static const char *ipv4_problem(const char *host)

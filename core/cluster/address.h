@@ -7,6 +7,8 @@
 
 #include "core/limits.h"
 
+#include <stdbool.h>
+
 enum address_scope {
     ADDRESS_ANYWHERE,    /* any other IP address or name; names are not resolved here */
     ADDRESS_LOOPBACK,    /* reaches only the local machine */
@@ -23,6 +25,7 @@ const char *address_problem(const char *text);
 
 /** Copy the host part, without the brackets of an IPv6 address. Returns a pointer to the port. */
 const char *address_split(const char *address, char host[ADDRESS_BYTES_MAX + 1]);
+unsigned long address_port(const char *address);
 
 enum address_scope address_scope(const char *address);
 
@@ -31,5 +34,7 @@ enum address_scope address_scope(const char *address);
  * an empty one; such a host counts as a machine of its own.
  */
 const char *address_machine(const char *address, char machine[ADDRESS_BYTES_MAX + 1]);
+/** Whether two names of machines, or two addresses, differ at most in their case. */
+bool address_names_equal(const char *a, const char *b);
 
 #endif

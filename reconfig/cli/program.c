@@ -1,5 +1,6 @@
 #include "reconfig/cli/program.h"
 
+#include "core/base/time_units.h"
 #include "core/text/units.h"
 #include "reconfig/run/map/founding.h"
 
@@ -46,4 +47,10 @@ enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struc
     if (admin->call->flags.timeout_ms == TIMEOUT_MS_LONG)
         admin->call->flags.timeout_ms = TIMEOUT_MS_QUICK;
     return admin_survey_copies(admin, map, view);
+}
+
+uint64_t admin_patience_ns(const struct admin *admin)
+{
+    const struct common_flags *flags = &admin->call->flags;
+    return (flags->is_timeout_given ? flags->timeout_ms : TIMEOUT_MS_ADMIN) * MS;
 }

@@ -14,6 +14,7 @@
 enum {
     TIMEOUT_MS_QUICK = 5000,
     TIMEOUT_MS_LONG = 30000,
+    TIMEOUT_MS_ADMIN = 3600000,
 };
 
 /** Parse the command's words as host ids. */
@@ -27,5 +28,7 @@ enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
 void admin_name_author(char author[HOST_ID_BYTES_MAX + 1]);
 /** admin_survey_copies(), with the short timeout unless another one was given. */
 enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
+/** How long a command waits for steps of the admin: TIMEOUT_MS_ADMIN, unless --timeout was given. */
+uint64_t admin_patience_ns(const struct admin *admin);
 
 #endif

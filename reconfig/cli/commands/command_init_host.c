@@ -1,5 +1,6 @@
 /* areg-reconfig init-host: writes the folders of later hosts, lists their keys, and prints the next commands. */
 #include "core/cluster/address.h"
+#include "core/cluster/removed_hosts.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/commands/commands.h"
@@ -197,6 +198,29 @@ static enum exit_code check_free(const struct later_hosts *later, const struct m
                 "the cluster has %s at %s; choose other ids and ports, or see: areg-reconfig replace --help",
                 host->id.text, host->address);
     }
+    struct removed_host removed;
+    for (size_t offset = 0; removed_host_next(&view->settings, view->shards.map, &offset, &removed);)
+        if (later->setup.later_count > 1 && removed.is_automatic &&
+            (host_id_equal(&removed.host.id, &own->id) || !strcmp(removed.host.address, own->address)))
+            return call_fail(call, EXIT_CODE_CONFLICT,
+                             "the cluster awaits the return of %s at %s; choose other ids and ports, or see: "
+                             "areg-reconfig replace --help",
+                             removed.host.id.text, removed.host.address);
+    return EXIT_CODE_OK;
+}
+
+/* The host of that folder need not run yet. */
+static enum exit_code check_disks(const struct later_hosts *later)
+{
+    const struct setup *setup = &later->setup;
+    struct host_id owner;
+    for (unsigned i = setup->cluster.host_count - setup->later_count; i < setup->cluster.host_count; i++)
+        if (setup_find_folder_of_disk(setup, i, later->parent, &owner))
+            return call_fail(later->admin->call, EXIT_CODE_CONFLICT,
+                             "%s/%s is the folder for the disk %.*s of that machine, also for a new disk in that "
+                             "place; use it, or move it away if %s will never run",
+                             later->parent, owner.text, (int)setup->hosts[i].disk.bytes,
+                             (const char *)setup->hosts[i].disk.at, owner.text);
     return EXIT_CODE_OK;
 }
 
@@ -222,7 +246,8 @@ static enum exit_code prepare_hosts(struct later_hosts *later, const struct setu
         newcomers_advise(view, later->members, setup->later_count, &later->advice);
     else
         newcomer_advise(view, later->members, &later->prepared, &later->advice);
-    return later_hosts_join(setup, later->admin, view);
+    const enum exit_code code = later_hosts_join(setup, later->admin, view);
+    return code ? code : check_disks(later);
 }
 
 static enum exit_code run_init_host(struct call *call)

@@ -3,6 +3,7 @@
 #include "core/cluster/address.h"
 #include "core/text/append.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/later_hosts.h"
@@ -86,7 +87,7 @@ static const char *choose_metrics(struct replacing *run)
         if (!status_copy_text(&host->status.metrics_address, text, sizeof text) ||
             setup_complete_address(text, address, "1") || address_scope(address) == ADDRESS_ANYWHERE)
             continue;
-        const unsigned long port = strtoul(strrchr(address, ':') + 1, NULL, 10);
+        const unsigned long port = address_port(address);
         if (port < lowest)
             memcpy(run->metrics, address, sizeof address);
         lowest = port < lowest ? port : lowest;
@@ -99,7 +100,7 @@ static enum exit_code make_setup(struct replacing *run)
     const struct replacement *replacement = &run->replacement;
     const struct setup_wish wish = {.disks = replacement->disks[0] ? replacement->disks : NULL,
                                     .data = replacement->data[0] ? replacement->data : NULL,
-                                    .metrics = run->given.metrics ? run->given.metrics : choose_metrics(run)};
+                                    .metrics = replacement->metrics[0] ? replacement->metrics : choose_metrics(run)};
     struct member members[CHANGE_HOST_COUNT_MAX];
     char why[WHY_TEXT_BYTES];
     for (unsigned i = 0; i < replacement->hosts.count; i++)
@@ -155,6 +156,7 @@ static enum exit_code begin(struct replacing *run)
     if (code)
         return code;
     choose_disks(run);
+    snprintf(replacement->metrics, sizeof replacement->metrics, "%s", run->given.metrics ? run->given.metrics : "");
     code = make_setup(run);
     if (code)
         return code;
@@ -176,6 +178,7 @@ static bool is_same_wish(const struct replacing *run)
     return strcmp(replacement->cluster, run->admin->inquiry->cluster->name) == 0 &&
            (!run->wish.address || strncasecmp(address, run->wish.address, bytes) == 0) &&
            (!run->given.disks || strcmp(run->given.disks, replacement->disks) == 0) &&
+           (!run->given.metrics || strcmp(run->given.metrics, replacement->metrics) == 0) &&
            (!run->given.data || strcmp(run->given.data, replacement->data) == 0);
 }
 
@@ -195,14 +198,44 @@ static enum exit_code open_directory(struct replacing *run)
     return make_setup(run);
 }
 
-/* ---------------------------------------------------------------- the steps */
+/* ---------------------------------------------------------------- output */
 
-static enum exit_code await_start(struct replacing *run)
+/* There is one JSON document, and the command may still fail after the report of the transfer. So that is left out. */
+static struct console json_console;
+static bool has_skipped_report;
+
+static void skip_report(const struct admin *admin, const struct report *report)
+{
+    (void)admin;
+    (void)report;
+    has_skipped_report = true;
+}
+
+static void print_document(const struct replacing *run, const char *outcome)
 {
     const struct keyed_hosts *hosts = &run->replacement.hosts;
     char path[PATH_MAX];
-    if (new_keys_are_used(run->admin, hosts))
-        return EXIT_CODE_OK;
+    const char *dir = realpath(run->dir, path) ? path : run->dir;
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "outcome", outcome);
+    json_begin_array(&json, "hosts");
+    for (const struct keyed_host *host = hosts->at; host < hosts->at + hosts->count; host++) {
+        char folder[WORD_BYTES];
+        snprintf(folder, sizeof folder, "%s/%.*s", dir, HOST_ID_BYTES_MAX, host->member.id.text);
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", host->member.id.text);
+        json_string(&json, "address", host->member.address);
+        json_text(&json, "directory", folder);
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    json_end_document(&json);
+}
+
+static void print_start(const struct replacing *run)
+{
+    const struct keyed_hosts *hosts = &run->replacement.hosts;
+    char path[PATH_MAX];
     if (run->replacement.disks[0]) {
         fputs("Install areg on the machine, and mount ", stdout);
         escape_print_message(stdout, run->replacement.disks);
@@ -211,9 +244,26 @@ static enum exit_code await_start(struct replacing *run)
     printf("Start the new host%s:\n", hosts->count > 1 ? "s" : "");
     setup_print_later(&run->setup, realpath(run->dir, path) ? path : run->dir);
     fflush(stdout);
-    if (run->is_detached)
-        return admin_fail_with(run->admin, EXIT_CODE_UNKNOWN_OUTCOME, "no data has moved yet; repeat the command then");
-    return new_keys_await(run->admin, hosts);
+}
+
+/* ---------------------------------------------------------------- the steps */
+
+static enum exit_code await_start(struct replacing *run)
+{
+    const struct admin *admin = run->admin;
+    const struct keyed_hosts *hosts = &run->replacement.hosts;
+    if (new_keys_are_used(admin, hosts))
+        return EXIT_CODE_OK;
+    if (admin->call->flags.json)
+        admin_say(admin, "start the new hosts from their folders in %s", run->dir);
+    else
+        print_start(run);
+    if (!run->is_detached)
+        return new_keys_await(admin, hosts, admin_patience_ns(admin));
+    admin_warn(admin, "the replacement is not complete; when the hosts run, repeat the command");
+    if (admin->call->flags.json)
+        print_document(run, "waiting");
+    return EXIT_CODE_UNKNOWN_OUTCOME;
 }
 
 static enum exit_code finish(struct replacing *run)
@@ -228,6 +278,8 @@ static enum exit_code finish(struct replacing *run)
     if (replacement_file_write(run->dir, &run->replacement, why) != AREG_OK)
         return admin_fail_with(admin, EXIT_CODE_ERROR, "%s; repeat the command", why);
     admin_show(admin, "replaced: %s; its old hosts can be decommissioned", run->wish.old);
+    replace_warn_of_keys(admin, run->map, &run->view, run->wish.old, &run->replacement.hosts);
+    own_seeds_tell_of_others(admin);
     return EXIT_CODE_OK;
 }
 
@@ -248,9 +300,13 @@ static enum exit_code carry_out(struct replacing *run)
     if (code)
         return code;
     code = replace_take_over(admin, &run->flags, hosts);
-    if (code)
-        admin_warn(admin, "the replacement is not complete; to go on, repeat this command");
-    return code ? code : finish(run);
+    if (!code)
+        return finish(run);
+    static const char advice[] = "the replacement is not complete; to go on, repeat this command";
+    if (has_skipped_report)
+        return admin_fail_with(admin, code, "%s", advice);
+    admin_warn(admin, "%s", advice);
+    return code;
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -258,7 +314,6 @@ static enum exit_code carry_out(struct replacing *run)
 static enum exit_code read_words(struct replacing *run)
 {
     const struct call *call = run->admin->call;
-    char other[ADDRESS_BYTES_MAX + 1];
     run->wish.old = call->words[0];
     if (!run->wish.old[0] || strpbrk(run->wish.old, "/@") || strlen(run->wish.old) > ADDRESS_BYTES_MAX)
         return call_fail_usage(call, "give the id of a host, like s5, or the name of a machine, like 10.0.0.2");
@@ -276,7 +331,7 @@ static enum exit_code read_words(struct replacing *run)
     if (problem)
         return call_fail_usage(call, "\"%s\" is not a valid address: %s", call->words[1], problem);
     run->wish.address = run->address;
-    run->wish.has_port = !setup_complete_address(call->words[1], other, "2") && strcmp(other, run->address) == 0;
+    run->wish.has_port = setup_has_port(call->words[1]);
     return EXIT_CODE_OK;
 }
 
@@ -307,12 +362,21 @@ static enum exit_code parse_and_run(struct replacing *run)
     if (code)
         return code;
     signals_exit_with("areg-reconfig: replace: interrupted; no data is lost; repeat the command to go on\n");
+    if (admin->call->flags.json) {
+        json_console = *admin->console;
+        json_console.show_report = skip_report;
+        admin->console = &json_console;
+    }
     code = admin_survey(admin, &run->map, &run->view);
     if (!code && admin->inquiry->port->is_secure)
         code = view_check_list(admin, &run->view);
     if (!code)
         code = open_directory(run);
-    return code ? code : carry_out(run);
+    if (!code)
+        code = carry_out(run);
+    if (!code && admin->call->flags.json)
+        print_document(run, "complete");
+    return code;
 }
 
 static enum exit_code run_replace(struct call *call)
@@ -340,7 +404,8 @@ const struct command command_replace = {
         "the addresses of the old hosts, which must be down.\n\n"
         "Write their folders to replace-OLD, list their keys, and print the commands that start them. Wait for their\n"
         "start, and until they have their data. Then update the seeds in your settings file, and remove the old keys.\n"
-        "After an interruption, repeat the command with the same directory.\n\n"
+        "The wait for the start ends after an hour, or after --timeout if it is given. Then, and after an\n"
+        "interruption, repeat the command with the same directory.\n\n"
         "The disks default to those of the old hosts, if these run, or if DIR has their folders from init.\n\n"
         "Exit code: 0 done, 3 no such host or machine, 4 hosts do not answer, 5 conflict, 6 not complete (repeat the\n"
         "command), 7 no admin's key, 9 refused as unsafe, 10 to 12 a host has found no room.",
@@ -350,7 +415,6 @@ const struct command command_replace = {
     .word_count_min = 1,
     .word_count_max = 2,
     .timeout_ms = TIMEOUT_MS_LONG,
-    .lacks_json = true,
     .lacks_pool = true,
     .run = run_replace,
 };

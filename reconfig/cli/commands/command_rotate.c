@@ -1,6 +1,7 @@
 /* areg-reconfig rotate: gives a host, a client or an admin a new key, and removes the old one. */
 #include "core/cluster/address.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/key_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/own_seeds.h"
@@ -9,6 +10,7 @@
 #include "reconfig/cli/signals.h"
 #include "reconfig/run/security/rotate.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -51,13 +53,46 @@ static enum exit_code list_key(struct key_change *change)
     const char *name = rotation->newest->name;
     name_file(change, &rotation->newest->key);
     const bool goes_on = rotation->is_under_way && access(change->path, F_OK) == 0;
+    char key[PUBLIC_KEY_TEXT_BYTES];
     if (rotation->is_under_way && !goes_on && !rotation->host)
-        return admin_fail_with(rotation->place.admin, EXIT_CODE_REFUSED,
-                               "%s has two keys, and the file of the newer one is not %s; when all its users have that "
-                               "key, run: areg-reconfig rotate %s --finish",
-                               name, change->path, name);
-    const enum exit_code code = goes_on ? EXIT_CODE_OK : make_key(change);
+        return admin_fail_with(
+            rotation->place.admin, EXIT_CODE_REFUSED,
+            "%s has two keys, and the file of the newer one is not %s; when all its users have that "
+            "key, run: areg-reconfig rotate %s --finish; if that file is lost: areg-reconfig allow del %s",
+            name, change->path, name, public_key_print(&rotation->newest->key, key));
+    enum exit_code code = rotation->host && !goes_on ? rotation_check_begin(rotation) : EXIT_CODE_OK;
+    if (!code && !goes_on)
+        code = make_key(change);
     return code ? code : rotation_list(rotation, &change->hosts.at[0].key);
+}
+
+/* Only with --json. With --finish, the file may be elsewhere. */
+static void print_document(const struct key_change *change, const char *outcome)
+{
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    char path[PATH_MAX];
+    if (!change->rotation.place.admin->call->flags.json)
+        return;
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "outcome", outcome);
+    json_string(&json, "name", change->hosts.at[0].member.id.text);
+    json_string(&json, "key", public_key_print(&change->hosts.at[0].key, key));
+    if (realpath(change->path, path))
+        json_text(&json, "file", path);
+    json_end_document(&json);
+}
+
+/* Whether its files are known to be in /etc/areg: it has a disk or a machine to itself. */
+static bool is_service(const struct cluster_view *view, const struct host_asked *host)
+{
+    char names[2][ADDRESS_BYTES_MAX + 1];
+    if (!address_machine(host->address, names[0])[0] || !host_is_there(host))
+        return false;
+    for (const struct host_asked *other = view->hosts; other < view->hosts + view->host_count; other++)
+        if (other != host && !host->status.mount.text &&
+            strcmp(address_machine(other->address, names[1]), names[0]) == 0)
+            return false;
+    return true;
 }
 
 static void print_installation(const struct key_change *change)
@@ -65,8 +100,13 @@ static void print_installation(const struct key_change *change)
     const struct host_asked *host = change->rotation.host;
     char machine[ADDRESS_BYTES_MAX + 1];
     char file[WORD_BYTES];
+    const struct admin *admin = change->rotation.place.admin;
+    if (admin->call->flags.json) {
+        admin_say(admin, "copy %s over the key file of %s, and send the host SIGHUP", change->path, host->id.text);
+        return;
+    }
     printf("listed the new key of %s. ", host->id.text);
-    if (address_scope(host->address) == ADDRESS_LOOPBACK || !host_is_there(host)) {
+    if (!is_service(&change->rotation.place.view, host)) {
         fputs("Copy this file over the host's key file (security.secret), and send the host SIGHUP:\n  ", stdout);
         escape_print_shell_word(stdout, change->path);
         putchar('\n');
@@ -91,17 +131,19 @@ static enum exit_code rotate_host(struct key_change *change)
     if (!code && !new_keys_are_used(admin, &change->hosts)) {
         print_installation(change);
         fflush(stdout);
-        code = change->is_detached
-                   ? admin_fail_with(admin, EXIT_CODE_UNKNOWN_OUTCOME, "both keys are listed; repeat the command then")
-                   : new_keys_await(admin, &change->hosts);
+        if (change->is_detached) {
+            admin_warn(admin, "both keys are listed; when the host has the new one, repeat the command");
+            print_document(change, "waiting");
+            return EXIT_CODE_UNKNOWN_OUTCOME;
+        }
+        code = new_keys_await(admin, &change->hosts, admin_patience_ns(admin));
     }
     if (code)
         return code;
     own_seeds_update(admin, view, &change->hosts);
     code = new_keys_remove_old(admin, &change->hosts);
     if (!code)
-        admin_say(admin, "clients need one present key in their seeds, and hosts with a new disk in their allow file "
-                         "or join setting. To update these, see: areg-reconfig seeds, and allow list --export");
+        own_seeds_tell_of_others(admin);
     return code;
 }
 
@@ -112,7 +154,7 @@ static enum exit_code rotate_client(struct key_change *change)
     const char *name = rotation->newest->name;
     if (!rotation->is_finished) {
         const enum exit_code code = list_key(change);
-        if (!code)
+        if (!code && !admin->call->flags.json)
             call_print(admin->call, stdout,
                        "listed the new key of %s. Copy %s over the key file of each of its users, and restart them. "
                        "Then run: areg-reconfig rotate %s --finish\n",
@@ -151,6 +193,8 @@ static enum exit_code run_rotate(struct call *call)
     code = rotation_open(&change.rotation, call->words[0]);
     if (!code)
         code = change.rotation.host ? rotate_host(&change) : rotate_client(&change);
+    if (!code)
+        print_document(&change, change.rotation.host || change.rotation.is_finished ? "complete" : "waiting");
     allow_place_fini(&change.rotation.place);
     return code;
 }
@@ -163,7 +207,8 @@ const struct command command_rotate = {
         "Write a new key to NAME-XXXXXXXX.secret, and list it with the role and limits of NAME. Both keys work until\n"
         "the end, so nothing has to stop. After an interruption, repeat the command in the same directory.\n\n"
         "For a host, print the commands that install the file, and wait until the host uses it. Then update the\n"
-        "seeds in your settings file, and remove all other keys of the host.\n\n"
+        "seeds in your settings file, and remove all other keys of the host. The wait ends after an hour, or after\n"
+        "--timeout if it is given.\n\n"
         "For a client or an admin, give the file to all users of the key. Then run the command with --finish.\n\n"
         "Exit code: 0 done, 3 no such name, 4 hosts do not answer, 5 conflict, 6 not complete (repeat the command),\n"
         "7 no admin's key, 9 refused as unsafe.",
@@ -173,7 +218,6 @@ const struct command command_rotate = {
     .word_count_min = 1,
     .word_count_max = 1,
     .timeout_ms = TIMEOUT_MS_QUICK,
-    .lacks_json = true,
     .lacks_pool = true,
     .run = run_rotate,
 };

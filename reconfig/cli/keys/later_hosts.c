@@ -2,11 +2,28 @@
 
 #include "core/cli/file.h"
 #include "core/cluster/address.h"
+#include "core/cluster/removed_hosts.h"
 #include "reconfig/cli/keys/setup_files.h"
 
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+
+/* A host that the automatic rebuild has removed comes back on its port. */
+static void add_removed(struct setup *setup, const struct cluster_view *view)
+{
+    struct cluster *cluster = &setup->cluster;
+    struct removed_host removed;
+    for (size_t offset = 0; removed_host_next(&view->settings, view->shards.map, &offset, &removed);) {
+        setup_note_id(setup, removed.host.id.text);
+        if (!removed.is_automatic || cluster->host_count == HOST_COUNT_MAX ||
+            cluster_host_index(cluster, &removed.host.id) >= 0)
+            continue;
+        struct cluster_host *host = &cluster->hosts[cluster->host_count++];
+        host->id = removed.host.id;
+        memcpy(host->address, removed.host.address, sizeof host->address);
+    }
+}
 
 /* Hosts on one machine need different ports for their metrics. */
 void later_hosts_begin(struct setup *setup, const struct admin *admin, const struct cluster_view *view)
@@ -23,6 +40,7 @@ void later_hosts_begin(struct setup *setup, const struct admin *admin, const str
         status_copy_text(&host->status.metrics_address, setup->hosts[i].metrics, sizeof setup->hosts[i].metrics);
         setup_note_id(setup, host->id.text);
     }
+    add_removed(setup, view);
     for (unsigned i = 0; i < first->host_count; i++)
         setup_note_id(setup, first->hosts[i].id.text);
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)

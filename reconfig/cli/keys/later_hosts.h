@@ -5,7 +5,7 @@
 #include "reconfig/cli/keys/setup.h"
 #include "reconfig/run/security/new_keys.h"
 
-/** Before setup_add_later(): fill in a zeroed setup with the cluster's name and its present hosts. */
+/** Before setup_add_later(): fill in a zeroed setup with the cluster's name and its present and awaited hosts. */
 void later_hosts_begin(struct setup *setup, const struct admin *admin, const struct cluster_view *view);
 /** Afterwards: refuse the address or the disk of a host that runs, and let the later hosts join the other ones. */
 enum exit_code later_hosts_join(struct setup *setup, const struct admin *admin,

@@ -91,3 +91,14 @@ void own_seeds_update(const struct admin *admin, const struct cluster_view *view
     free(before);
     free(where);
 }
+
+void own_seeds_tell_of_others(const struct admin *admin)
+{
+    if (admin->inquiry->port->is_secure)
+        admin_say(admin, "clients and gateways need the present address and key of one host in their seeds, and hosts "
+                         "with a new disk in their allow file or join setting. To update these, see: "
+                         "areg-reconfig seeds, and allow list --export");
+    else
+        admin_say(admin, "clients and gateways need the present address of one host in their seeds, and hosts with a "
+                         "new disk in their join setting. To update these, see: areg-reconfig seeds");
+}

@@ -26,6 +26,7 @@ static enum areg_error read_settings(const config_setting_t *root, struct replac
     if (conf_get_text(root, (struct conf_text){"cluster", NULL, sizeof to->cluster - 1}, to->cluster, why) ||
         conf_get_text(root, (struct conf_text){"disks", "", sizeof to->disks - 1}, to->disks, why) ||
         conf_get_text(root, (struct conf_text){"data", "", sizeof to->data - 1}, to->data, why) ||
+        conf_get_text(root, (struct conf_text){"metrics", "", sizeof to->metrics - 1}, to->metrics, why) ||
         conf_get_switch(root, "complete", &to->is_complete, why))
         return AREG_EINVAL;
     const config_setting_t *hosts = config_setting_get_member(root, "hosts");
@@ -61,6 +62,8 @@ static void print_settings(FILE *to, const struct replacement *replacement)
     conf_print_text(to, replacement->disks);
     fputs(";\ndata = ", to);
     conf_print_text(to, replacement->data);
+    fputs(";\nmetrics = ", to);
+    conf_print_text(to, replacement->metrics);
     fprintf(to, ";\ncomplete = %s;\nhosts = [\n", replacement->is_complete ? "true" : "false");
     for (unsigned i = 0; i < hosts->count; i++)
         fprintf(to, "    \"%s@%s/%s\"%s\n", hosts->at[i].member.id.text, hosts->at[i].member.address,

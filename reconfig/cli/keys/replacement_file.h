@@ -16,6 +16,7 @@ struct replacement {
     char cluster[CLUSTER_NAME_BYTES_MAX + 1];
     char disks[REPLACEMENT_DISKS_BYTES]; /* as for --disks; "": none */
     char data[PATH_MAX];                 /* as for --data; "": the default */
+    char metrics[PATH_MAX];              /* as for --metrics; "": like the other hosts */
     bool is_complete;
     struct keyed_hosts hosts;
 };

@@ -24,17 +24,32 @@ _Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must
 
 /* ---------------------------------------------------------------- hosts */
 
+static const char *skip_scheme(const char *text)
+{
+    return strncmp(text, SCHEME, strlen(SCHEME)) == 0 ? text + strlen(SCHEME) : text;
+}
+
+static bool is_bare_ipv6(const char *host)
+{
+    return host[0] != '[' && strrchr(host, ':') != strchr(host, ':');
+}
+
+bool setup_has_port(const char *text)
+{
+    text = skip_scheme(text);
+    const char *colon = strrchr(text, ':');
+    return colon && !is_bare_ipv6(text) && !strchr(colon, ']');
+}
+
 const char *setup_complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port)
 {
-    if (strncmp(text, SCHEME, strlen(SCHEME)) == 0)
-        text += strlen(SCHEME);
+    text = skip_scheme(text);
     if (strchr(text, '/'))
         return "write HOST, HOST:PORT or " SCHEME "HOST:PORT";
     if (text[0] == '-')
         return "a name begins with a letter or digit";
-    const char *colon = strrchr(text, ':');
-    const bool lacks_brackets = text[0] != '[' && colon != strchr(text, ':');
-    const bool has_port = colon && !lacks_brackets && !strchr(colon, ']');
+    const bool lacks_brackets = is_bare_ipv6(text);
+    const bool has_port = setup_has_port(text);
     const int bytes = snprintf(address, ADDRESS_BYTES_MAX + 1, SCHEME "%s%s%s%s%s", lacks_brackets ? "[" : "", text,
                                lacks_brackets ? "]" : "", has_port ? "" : ":", has_port ? "" : port);
     return bytes > ADDRESS_BYTES_MAX ? "it is too long" : address_problem(address);
@@ -108,6 +123,15 @@ static bool is_read_only(const char *path)
     return false;
 }
 
+/* The unit takes the mount point from the settings with sed, which decodes no escapes. */
+static bool is_plain(const char *path, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i++)
+        if (path[i] < ' ' || path[i] > '~' || strchr("\"\\;", path[i]))
+            return false;
+    return true;
+}
+
 struct disks {
     unsigned count;
     struct slice at[HOST_COUNT_MAX];
@@ -123,6 +147,11 @@ static enum areg_error read_disks(const struct setup_wish *wish, struct disks *d
             return why_fail(why, AREG_EINVAL,
                             "a disk is given by its mount point, outside /usr, /etc and /boot, like /srv/disk1; not "
                             "\"%.*s\"",
+                            (int)u64_min(bytes, 160), at);
+        if (!is_plain(at, bytes))
+            return why_fail(why, AREG_EINVAL,
+                            "a mount point may have only printable ASCII characters, and no quote, backslash or "
+                            "semicolon; mount \"%.*s\" in a place like /srv/disk1",
                             (int)u64_min(bytes, 160), at);
         while (at[bytes - 1] == '/')
             bytes--;
@@ -144,7 +173,7 @@ static enum areg_error add_disk_host(struct cluster *cluster, const struct clust
     if (id)
         snprintf(named, sizeof named, "%s-%u@", id, disk + 1);
     snprintf(word, sizeof word, "%s%s%s%.*s%lu", first->rack, first->rack[0] ? "=" : "", named,
-             (int)(port - first->address), first->address, strtoul(port, NULL, 10) + disk);
+             (int)(port - first->address), first->address, address_port(first->address) + disk);
     return add_host(cluster, word, why);
 }
 
@@ -333,16 +362,11 @@ static bool are_neighbours(const struct cluster_host *a, const struct cluster_ho
            (address_scope(a->address) == ADDRESS_LOOPBACK && address_scope(b->address) == ADDRESS_LOOPBACK);
 }
 
-static unsigned long port_of(const struct cluster_host *host)
-{
-    return strtoul(strrchr(host->address, ':') + 1, NULL, 10);
-}
-
 /* Whether a host on the machine of `host` listens on this port. */
 static bool is_port_taken(const struct cluster *cluster, const struct cluster_host *host, unsigned long port)
 {
     for (const struct cluster_host *other = cluster->hosts; other < cluster->hosts + cluster->host_count; other++)
-        if (are_neighbours(host, other) && port_of(other) == port)
+        if (are_neighbours(host, other) && address_port(other->address) == port)
             return true;
     return false;
 }
@@ -403,7 +427,9 @@ static enum areg_error place_hosts(struct setup *setup, unsigned first, const ch
             if (j != i && are_neighbours(&cluster->hosts[i], &cluster->hosts[j])) {
                 host->neighbour_count++;
                 /* So the host of a disk gets the port of its predecessor. */
-                rank += host->disk.bytes > 0 ? port_of(&cluster->hosts[j]) < port_of(&cluster->hosts[i]) : j < i;
+                rank += host->disk.bytes > 0
+                            ? address_port(cluster->hosts[j].address) < address_port(cluster->hosts[i].address)
+                            : j < i;
             }
         host->is_local = address_scope(cluster->hosts[i].address) == ADDRESS_LOOPBACK;
         host->is_service = !host->is_local && (host->neighbour_count == 0 || host->disk.bytes > 0);
@@ -559,7 +585,7 @@ void setup_note_id(struct setup *setup, const char *id)
 /* The first of `count` consecutive ports, from that of `first` on, on which no host of its machine listens. */
 static unsigned long find_free_ports(const struct cluster *cluster, const struct cluster_host *first, unsigned count)
 {
-    unsigned long port = port_of(first);
+    unsigned long port = address_port(first->address);
     for (unsigned long next = port; next < port + count; next++)
         if (is_port_taken(cluster, first, next))
             port = next + 1;
@@ -598,12 +624,11 @@ enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *w
     if (disks.count > CHANGE_HOST_COUNT_MAX)
         return why_fail(why, AREG_EINVAL, "give at most %d disks at a time", CHANGE_HOST_COUNT_MAX);
     struct cluster_host first = {0};
-    char other[ADDRESS_BYTES_MAX + 1];
     const char *problem = setup_complete_address(typed, first.address, HOST_PORT_DEFAULT);
     if (problem)
         return why_fail(why, AREG_EINVAL, "\"%.160s\" is not a valid address: %s", typed, problem);
-    const bool has_port = !setup_complete_address(typed, other, "1") && strcmp(other, first.address) == 0;
-    const unsigned long port = has_port ? port_of(&first) : find_free_ports(&setup->cluster, &first, disks.count);
+    const unsigned long port =
+        setup_has_port(typed) ? address_port(first.address) : find_free_ports(&setup->cluster, &first, disks.count);
     const struct slice name = at ? slice_borrow(word, (size_t)(at - word)) : (struct slice){0};
     const unsigned count = disks.count > 0 ? disks.count : 1;
     struct member hosts[CHANGE_HOST_COUNT_MAX] = {0};

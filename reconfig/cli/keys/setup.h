@@ -90,5 +90,7 @@ enum areg_error setup_make_later(struct setup *setup, const struct setup_wish *w
  * Add what people leave out: the scheme, the brackets of an IPv6 address, and `port`. Returns the problem, or NULL.
  */
 const char *setup_complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port);
+/** Whether a typed address names its port. */
+bool setup_has_port(const char *text);
 
 #endif

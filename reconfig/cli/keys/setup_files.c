@@ -20,6 +20,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -399,6 +400,48 @@ void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_
         free(entries[i]);
     }
     free(entries);
+}
+
+/* The settings of a first host do not have its address. */
+static bool is_for_disk(const config_t *conf, const struct setup *setup, unsigned index, struct host_id *id)
+{
+    const struct cluster *cluster = &setup->cluster;
+    char names[2][ADDRESS_BYTES_MAX + 1];
+    const char *text;
+    const char *mount;
+    if (!config_lookup_string(conf, "id", &text) || !host_id_parse(text, id) ||
+        !config_lookup_string(conf, "storage.mount", &mount) ||
+        !slice_equal(setup->hosts[index].disk, slice_borrow(mount, strlen(mount))))
+        return false;
+    const int known = cluster_host_index(cluster, id);
+    const char *address = known >= 0 ? cluster->hosts[known].address : "";
+    if (known < 0)
+        config_lookup_string(conf, "listen", &address);
+    if (known == (int)index || !address_is_valid(address))
+        return false;
+    address_split(address, names[0]);
+    address_split(cluster->hosts[index].address, names[1]);
+    return strcasecmp(names[0], names[1]) == 0;
+}
+
+bool setup_find_folder_of_disk(const struct setup *setup, unsigned index, const char *parent, struct host_id *owner)
+{
+    struct dirent **entries = NULL;
+    const int count = setup->hosts[index].disk.bytes > 0 ? scandir(parent, &entries, NULL, versionsort) : 0;
+    bool is_found = false;
+    for (int i = 0; i < count; i++) {
+        char path[PATH_MAX];
+        char why[CONF_WHY_BYTES];
+        config_t conf;
+        snprintf(path, sizeof path, "%s/%s/" SETUP_HOST_SETTINGS, parent, entries[i]->d_name);
+        if (!is_found && conf_open(&conf, path, why) == AREG_OK) {
+            is_found = is_for_disk(&conf, setup, index, owner) && strcmp(owner->text, entries[i]->d_name) == 0;
+            config_destroy(&conf);
+        }
+        free(entries[i]);
+    }
+    free(entries);
+    return is_found;
 }
 
 /* The absolute path of a directory that is missing or empty. */

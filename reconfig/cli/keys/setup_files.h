@@ -38,5 +38,7 @@ enum areg_error setup_write_later(const struct setup *setup, unsigned index, con
  * It also raises `next_number` above all names in `parent`.
  */
 void setup_add_prepared(struct setup *setup, const char *parent, uint64_t since_ns, struct prepared_hosts *recent);
+/** Whether `parent` has the folder of another host for the machine and the disk of the later host at this position. */
+bool setup_find_folder_of_disk(const struct setup *setup, unsigned index, const char *parent, struct host_id *owner);
 
 #endif

@@ -1,7 +1,9 @@
 #include "reconfig/run/map/replace.h"
 
 #include "core/base/minmax.h"
+#include "core/cluster/address.h"
 #include "core/cluster/domains.h"
+#include "core/cluster/map_pools.h"
 #include "core/cluster/removed_hosts.h"
 #include "reconfig/run/map/host_command.h"
 
@@ -9,15 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static unsigned long port_of(const char *address)
-{
-    return strtoul(strrchr(address, ':') + 1, NULL, 10);
-}
-
 static int compare_ports(const void *a, const void *b)
 {
-    const unsigned long first = port_of(((const struct keyed_host *)a)->member.address);
-    const unsigned long second = port_of(((const struct keyed_host *)b)->member.address);
+    const unsigned long first = address_port(((const struct keyed_host *)a)->member.address);
+    const unsigned long second = address_port(((const struct keyed_host *)b)->member.address);
     return u64_compare(first, second);
 }
 
@@ -31,12 +28,18 @@ struct search {
     struct keyed_hosts *hosts; /* as many as fit */
 };
 
-static void take_if_named(struct search *search, struct map_host host)
+static bool is_on_machine(struct map_host host, const struct cluster_settings *settings, const char *name)
 {
     char machine[ADDRESS_BYTES_MAX + 1];
-    host_name_machine(&host, search->settings);
-    if (strcmp(search->is_of_host ? host.id.text : host_machine(&host, machine), search->name) != 0 ||
-        search->found_count++ >= CHANGE_HOST_COUNT_MAX)
+    host_name_machine(&host, settings);
+    return address_names_equal(host_machine(&host, machine), name);
+}
+
+static void take_if_named(struct search *search, struct map_host host)
+{
+    const bool is_named = search->is_of_host ? strcmp(host.id.text, search->name) == 0
+                                             : is_on_machine(host, search->settings, search->name);
+    if (!is_named || search->found_count++ >= CHANGE_HOST_COUNT_MAX)
         return;
     struct member *member = &search->hosts->at[search->hosts->count++].member;
     member->id = host.id;
@@ -88,7 +91,7 @@ static enum exit_code move(const struct admin *admin, const struct replace_wish 
     const int name_bytes = (int)(strrchr(wish->address, ':') - wish->address);
     for (unsigned i = 0; i < hosts->count; i++) {
         char *address = hosts->at[i].member.address;
-        const unsigned long port = wish->has_port ? port_of(wish->address) + i : port_of(address);
+        const unsigned long port = wish->has_port ? address_port(wish->address) + i : address_port(address);
         if (snprintf(address, ADDRESS_BYTES_MAX + 1, "%.*s:%lu", name_bytes, wish->address, port) > ADDRESS_BYTES_MAX)
             return admin_fail_usage(admin, "the new address is too long");
     }
@@ -101,7 +104,7 @@ static enum exit_code check_address(const struct admin *admin, const struct map 
 {
     for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
         const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
-        if (strcmp(host->address, heir->address) != 0)
+        if (!address_names_equal(host->address, heir->address))
             continue;
         if (!host_id_equal(&host->id, &heir->id))
             return admin_fail_with(admin, EXIT_CODE_REFUSED, "%s cannot take the address of %s, %s; give another port",
@@ -113,7 +116,72 @@ static enum exit_code check_address(const struct admin *admin, const struct map 
                                    host->id.text, host->address, old,
                                    strcmp(old, host->id.text) != 0 ? "--machine " : "", old);
     }
+    struct removed_host removed;
+    for (size_t offset = 0; removed_host_next(&view->settings, map, &offset, &removed);)
+        if (removed.is_automatic && address_names_equal(removed.host.address, heir->address) &&
+            !host_id_equal(&removed.host.id, &heir->id))
+            return admin_fail_with(admin, EXIT_CODE_REFUSED,
+                                   "%s cannot take the address of %s, %s, which may return; give another port",
+                                   heir->id.text, removed.host.id.text, removed.host.address);
     return EXIT_CODE_OK;
+}
+
+/* A host that stays, and has the name of this address in its own. NULL: there is none. */
+static const struct map_host *find_mate(const struct map *map, const struct keyed_hosts *hosts, const char *address)
+{
+    char names[2][ADDRESS_BYTES_MAX + 1];
+    if (!address_machine(address, names[0])[0])
+        return NULL;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        if (!host->is_leaving && !new_keys_find(hosts, host->id.text) &&
+            strcmp(address_machine(host->address, names[1]), names[0]) == 0)
+            return host;
+    return NULL;
+}
+
+/* The new hosts keep slots, rack and the machine's name, which need not suit a machine that has other hosts. */
+static bool find_misfit(const struct map *before, struct map *after, const struct keyed_hosts *hosts,
+                        char why[DOMAINS_WHY_BYTES])
+{
+    for (const struct keyed_host *heir = hosts->at; heir < hosts->at + hosts->count; heir++) {
+        const int position = map_host_index(after, &heir->member.id);
+        char names[2][ADDRESS_BYTES_MAX + 1];
+        if (position < 0)
+            continue;
+        struct map_host *host = &after->hosts[position];
+        const bool stays =
+            strcmp(address_machine(host->address, names[0]), address_machine(heir->member.address, names[1])) == 0;
+        const struct map_host *mate = stays ? NULL : find_mate(before, hosts, heir->member.address);
+        memcpy(host->address, heir->member.address, sizeof host->address);
+        if (mate && (strcmp(mate->rack, host->rack) != 0 || strcmp(mate->machine, host->machine) != 0)) {
+            snprintf(why, DOMAINS_WHY_BYTES, "%s would share a machine with %s, but not its %s", host->id.text,
+                     mate->id.text, strcmp(mate->rack, host->rack) != 0 ? "rack" : "name");
+            return true;
+        }
+    }
+    for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++)
+        if (map_pool_is_chosen(pool, NULL) && domains_become_fatal(before, after, pool, why))
+            return true;
+    return false;
+}
+
+static enum exit_code check_machine(const struct admin *admin, const struct map *map, const struct cluster_view *view,
+                                    const struct keyed_hosts *hosts)
+{
+    char why[DOMAINS_WHY_BYTES];
+    struct map *before = map_copy(map);
+    if (before)
+        map_name_machines(before, &view->settings);
+    struct map *after = before ? map_copy(before) : NULL;
+    enum exit_code code = after ? EXIT_CODE_OK : admin_fail(admin, AREG_ENOMEM);
+    if (after && find_misfit(before, after, hosts, why))
+        code = admin_fail_with(admin, EXIT_CODE_REFUSED,
+                               "%s; nothing was changed. Give the address of a new machine. Or add a further host to "
+                               "that one, with init-host and host add, and then run: areg-reconfig host remove %s",
+                               why, hosts->at[0].member.id.text);
+    map_unref(after);
+    map_unref(before);
+    return code;
 }
 
 enum exit_code replace_choose(const struct admin *admin, const struct map *map, const struct cluster_view *view,
@@ -125,7 +193,31 @@ enum exit_code replace_choose(const struct admin *admin, const struct map *map, 
         code = move(admin, wish, hosts);
     for (unsigned i = 0; i < hosts->count && !code; i++)
         code = check_address(admin, map, view, &hosts->at[i].member, wish->old);
-    return code;
+    return code || !wish->address ? code : check_machine(admin, map, view, hosts);
+}
+
+static bool has_host_key(const struct allow_list *list, const struct host_id *id)
+{
+    for (unsigned i = 0; list && i < list->record_count; i++)
+        if (!list->records[i].is_removed && list->records[i].grant.role == ROLE_HOST &&
+            strcmp(list->records[i].name, id->text) == 0)
+            return true;
+    return false;
+}
+
+void replace_warn_of_keys(const struct admin *admin, const struct map *map, const struct cluster_view *view,
+                          const char *old, const struct keyed_hosts *hosts)
+{
+    struct removed_host removed;
+    for (size_t offset = 0; removed_host_next(&view->settings, map, &offset, &removed);) {
+        const char *id = removed.host.id.text;
+        if (is_on_machine(removed.host, &view->settings, old) && !new_keys_find(hosts, id) &&
+            has_host_key(view->list, &removed.host.id))
+            admin_warn(admin,
+                       "warning: %s was removed from %s earlier, and its key still has full access; run: "
+                       "areg-reconfig allow del %s --all",
+                       id, old, id);
+    }
 }
 
 enum exit_code replace_take_over(struct admin *admin, const struct edit_flags *flags, const struct keyed_hosts *hosts)

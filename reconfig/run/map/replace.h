@@ -21,5 +21,8 @@ enum exit_code replace_choose(const struct admin *admin, const struct map *map, 
 /** Put the new hosts into the map, unless it has them, and wait until they have their data. */
 enum exit_code replace_take_over(struct admin *admin, const struct edit_flags *flags,
                                  const struct keyed_hosts *hosts) MUST_USE;
+/** Name the hosts of the machine `old` that an admin has removed, and whose keys are still listed. */
+void replace_warn_of_keys(const struct admin *admin, const struct map *map, const struct cluster_view *view,
+                          const char *old, const struct keyed_hosts *hosts);
 
 #endif

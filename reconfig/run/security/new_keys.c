@@ -125,18 +125,24 @@ bool new_keys_are_used(const struct admin *admin, const struct keyed_hosts *host
     return ask(admin, hosts, missing) == AREG_OK && !missing[0];
 }
 
-enum exit_code new_keys_await(const struct admin *admin, const struct keyed_hosts *hosts)
+enum exit_code new_keys_await(const struct admin *admin, const struct keyed_hosts *hosts, uint64_t patience_ns)
 {
     char told[MISSING_TEXT_BYTES] = "";
     char missing[MISSING_TEXT_BYTES];
+    uint64_t changed_ns = 0;
     for (;;) {
         const enum areg_error error = ask(admin, hosts, missing);
         if (error || !missing[0])
             return admin_fail(admin, error);
-        if (strcmp(missing, told) != 0)
+        const uint64_t now_ns = port_now_ns(admin->inquiry->port);
+        if (strcmp(missing, told) != 0) {
             admin_say(admin, "waiting for%s%s", missing,
-                      told[0] ? ""
-                              : "; run the commands above in another terminal, or press Ctrl-C and repeat this one");
+                      told[0] ? "" : "; take these steps in another terminal, or press Ctrl-C and repeat this command");
+            changed_ns = now_ns;
+        }
+        if (now_ns - changed_ns >= patience_ns)
+            return admin_fail_with(admin, EXIT_CODE_UNKNOWN_OUTCOME,
+                                   "gave up waiting for%s; when these steps are done, repeat the command", missing);
         memcpy(told, missing, sizeof told);
         inquiry_pause(admin->inquiry, POLL_PAUSE_NS);
     }

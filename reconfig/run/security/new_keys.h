@@ -30,8 +30,9 @@ enum exit_code new_keys_check_seeds(const struct admin *admin, const struct clus
                                     unsigned seed_count) MUST_USE;
 /** Whether all hosts answer now, in a closed cluster with their new keys. */
 bool new_keys_are_used(const struct admin *admin, const struct keyed_hosts *hosts);
-/** Wait for that, without a limit. */
-enum exit_code new_keys_await(const struct admin *admin, const struct keyed_hosts *hosts) MUST_USE;
+/** Wait for that, until nothing has changed for `patience_ns`. */
+enum exit_code new_keys_await(const struct admin *admin, const struct keyed_hosts *hosts,
+                              uint64_t patience_ns) MUST_USE;
 /** Remove all other keys of these names, in one change. For a client or an admin, only id and key count. */
 enum exit_code new_keys_remove_old(struct admin *admin, const struct keyed_hosts *hosts) MUST_USE;
 

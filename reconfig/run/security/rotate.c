@@ -29,8 +29,7 @@ static enum exit_code find_keys(struct rotation *rotation, const char *name)
                            name);
 }
 
-/* A member that misses the new keys of all others cannot come back by itself. */
-static enum exit_code check_hosts(struct rotation *rotation, const char *name)
+static enum exit_code find_host(struct rotation *rotation, const char *name)
 {
     const struct admin *admin = rotation->place.admin;
     const struct cluster_view *view = &rotation->place.view;
@@ -43,13 +42,37 @@ static enum exit_code check_hosts(struct rotation *rotation, const char *name)
         return admin_fail_with(
             admin, EXIT_CODE_NOT_FOUND,
             "%s is no host of the cluster; to remove its keys, run: areg-reconfig allow del %s --all", name, name);
+    return EXIT_CODE_OK;
+}
+
+/* The end of the rotation would remove a key that the host is still to get. */
+static enum exit_code check_newest_is_used(const struct rotation *rotation)
+{
+    const struct allow_record *newest = rotation->newest;
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    struct public_key used;
+    if (!rotation->is_under_way ||
+        (host_is_there(rotation->host) && host_key(rotation->host, &used) && public_key_equal(&used, &newest->key)))
+        return EXIT_CODE_OK;
+    return admin_fail_with(rotation->place.admin, EXIT_CODE_CONFLICT,
+                           "%s has a newer key, and is not seen to use it; nothing was changed. If a replace or rotate "
+                           "is unfinished, repeat that command with its directory. If nobody needs that key, run: "
+                           "areg-reconfig allow del %s",
+                           newest->name, public_key_print(&newest->key, key));
+}
+
+/* A member that misses the new keys of all others cannot come back by itself. */
+enum exit_code rotation_check_begin(const struct rotation *rotation)
+{
+    const struct admin *admin = rotation->place.admin;
+    const struct cluster_view *view = &rotation->place.view;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host->membership_count > 0 && !host_is_proved(host) && !rotation->is_forced && !rotation->is_under_way)
+        if (host->membership_count > 0 && !host_is_proved(host) && !rotation->is_forced)
             return admin_fail_with(admin, EXIT_CODE_UNAVAILABLE,
                                    "%s does not answer, and would miss the new key; nothing was changed. Start or "
                                    "replace that host, or use --force",
                                    host->id.text);
-    return EXIT_CODE_OK;
+    return check_newest_is_used(rotation);
 }
 
 /* Hosts cannot tell which keys clients use, so only one of two keys counts as old. */
@@ -72,7 +95,7 @@ enum exit_code rotation_open(struct rotation *rotation, const char *name)
         code = find_keys(rotation, name);
     if (code)
         return code;
-    return rotation->newest->grant.role == ROLE_HOST ? check_hosts(rotation, name) : check_client(rotation, name);
+    return rotation->newest->grant.role == ROLE_HOST ? find_host(rotation, name) : check_client(rotation, name);
 }
 
 void rotation_name_key(const struct rotation *rotation, const struct public_key *key, struct keyed_hosts *hosts)

@@ -23,6 +23,8 @@ struct rotation {
 
 /** Read the allow-list, and check that the key of this name can be rotated. */
 enum exit_code rotation_open(struct rotation *rotation, const char *name) MUST_USE;
+/** Before a new key is made for a host: check that all members will learn of it, and that no other change is open. */
+enum exit_code rotation_check_begin(const struct rotation *rotation) MUST_USE;
 /** The name with its new key, for the steps of new_keys.h. */
 void rotation_name_key(const struct rotation *rotation, const struct public_key *key, struct keyed_hosts *hosts);
 /** List the new key, or store it again. */

@@ -1,5 +1,6 @@
 #include "reconfig/run/status/stop_check.h"
 
+#include "core/cluster/address.h"
 #include "core/cluster/domains.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/health/settle.h"
@@ -51,7 +52,7 @@ static enum exit_code add_hosts_of_machine(const struct admin *admin, struct sto
     bool is_found = false;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         if (!map_machine_of(view->shards.map, &host->id, host->address, machine)[0] ||
-            strcmp(machine, check->machine) != 0)
+            !address_names_equal(machine, check->machine))
             continue;
         unsigned i = 0;
         while (i < check->id_count && !host_id_equal(&check->ids[i], &host->id))

@@ -10,6 +10,7 @@ import re
 import shutil
 import signal
 import unittest
+from pathlib import Path
 
 import harness
 from admin.test_machines import enter_network
@@ -34,6 +35,11 @@ class Site(unittest.TestCase):
         result = self.site.reconfig(*words)
         self.assertEqual(result.returncode, code, result)
         return (result.stdout + result.stderr).decode()
+
+    def run_json(self, *words, code=0):
+        result = self.site.reconfig(*words, "--json")
+        self.assertEqual(result.returncode, code, result)
+        return json.loads(result.stdout)
 
     def begin_waiting(self, *words):
         """Returns the command's process, when it waits for the admin."""
@@ -113,6 +119,10 @@ class Disks(Site):
         self.assertIn("systemctl enable --now aregd@s8\n", printed)
         for setting in (f'mount = "{self.disks[1]}"', '"256 MiB"', f"{MACHINES[3]}:7601", "127.0.0.1:9601"):
             self.assertIn(setting, (self.setup / "s8/aregd.conf").read_text())
+        again = self.run_command("init-host", "--disks", self.disk_list, MACHINES[3], "-o", self.setup, code=CONFLICT)
+        self.assertIn(f"{self.setup}/s7 is the folder", again)
+        for disk in ("/srv/\N{LATIN SMALL LETTER A WITH DIAERESIS}", '/srv/"', "/srv/\\", "/srv/a;b"):
+            self.assertIn("printable ASCII", self.run_command("init-host", "--disks", disk, MACHINES[3], code=2))
         self.start(*self.folders(7, 8))
         self.run_command(*re.search(r"areg-reconfig (host add s7@\S+ s8@\S+)", printed)[1].split())
         self.await_health(lambda status: len(status["hosts"]) == 8)
@@ -120,6 +130,37 @@ class Disks(Site):
         printed = self.run_command("init-host", "--disks", "/srv/c", MACHINES[0], "-o", self.setup, "--json")
         further = json.loads(printed)
         self.assertEqual((further["id"], further["address"]), ("s9", f"tcp://{MACHINES[0]}:7602"))
+
+    def test_status_names_the_host_that_the_first_map_waits_for(self):
+        self.init("--auto-rebuild", "1h")
+        self.start(*self.folders(1, 2, 3, 4, 5))
+        self.await_health(lambda status: status["first_map_waits_for"] == ["s6"])
+        self.assertRegex(self.run_command("status"), "waits for the start of s6 .* no automatic rebuild")
+
+    @harness.slow
+    def test_the_advice_of_status_turns_the_rebuild_on_also_without_the_first_host(self):
+        self.init("--auto-rebuild", "1h")
+        self.start(*self.folders(1, 2, 3, 4, 5))
+        self.await_health()
+        self.lose(*self.folders(1))
+        printed = self.site.reconfig("status").stdout.decode()
+        self.assertRegex(printed, "waits for the start of s1 .*, s6 .* no automatic rebuild")
+        for line in re.findall("(?m)^    areg-reconfig (.*)", printed):
+            self.run_command(*line.split())
+        printed = self.site.reconfig("status").stdout.decode()
+        self.assertIn("automatic rebuild: on, after 60 min", printed)
+        self.assertNotIn("first map", printed)
+
+    @harness.slow
+    def test_a_further_disk_does_not_get_the_port_of_a_host_that_may_return(self):
+        self.begin("--auto-rebuild", "10s")
+        self.lose(*self.folders(4))
+        self.await_health(lambda status: len(status["hosts"]) == 5)
+        words = "init-host", "-o", self.setup, "--disks"
+        self.assertIn("s4 is the folder", self.run_command(*words, self.disks[1], MACHINES[1], code=CONFLICT))
+        self.assertIn("return of s4", self.run_command(*words, "/srv/c,/srv/d", f"{MACHINES[1]}:7601", code=CONFLICT))
+        self.assertEqual(self.run_json(*words, "/srv/c", MACHINES[1])["address"], f"tcp://{MACHINES[1]}:7602")
+        self.assertIn("may return", self.run_command("replace", "s3", f"{MACHINES[1]}:7601", code=REFUSED))
 
     def test_a_host_exits_when_its_disk_is_gone_and_its_slots_have_moved(self):
         self.begin()
@@ -201,16 +242,38 @@ class Replace(Site):
         self.begin()
         before = self.listed_hosts()
         words = "replace", MACHINES[2], MACHINES[3], "-o", self.site.dir
-        self.run_command(*words, "--no-wait", code=INCOMPLETE)
+        self.assertIn("not its rack", self.run_command("replace", "s5", f"{MACHINES[0]}:7604", code=REFUSED))
+        self.assertEqual(len(self.keys("s5")), 1)
+        waiting = self.run_json(*words, "--no-wait", code=INCOMPLETE)
         folders = [self.site.dir / f"replace-{MACHINES[2]}" / name for name in ("s5", "s6")]
+        self.assertEqual(waiting["outcome"], "waiting")
+        self.assertEqual([host["directory"] for host in waiting["hosts"]], [str(path.resolve()) for path in folders])
+        self.run_command(*words, "--metrics", 9700, code=CONFLICT)
+        self.assertIn("is unfinished", self.run_command("rotate", "s5", "-o", self.site.dir, code=CONFLICT))
         self.start(*folders)
         self.run_command("pause")
-        self.assertIn("repeat this command", self.run_command(*words, code=INCOMPLETE))
+        self.assertIn("repeat this command", str(self.run_json(*words, code=INCOMPLETE)))
         self.assertEqual(len(self.keys("s5")), 2)
         self.run_command("resume")
-        self.run_command(*words)
+        self.assertEqual(self.run_json(*words), waiting | {"outcome": "complete"})
         self.lose(*self.folders(5, 6))
         self.assert_replaced(before, folders, MACHINES[3])
+
+    @harness.slow
+    def test_a_replacement_keeps_the_tolerance_and_names_the_keys_and_seeds_that_are_left(self):
+        self.disk_list = ",".join(map(str, self.disks))
+        self.run_command("init", "--shards", 4, "--disks", self.disk_list, "-o", self.setup, "--metrics", "none",
+                         *MACHINES[:3])
+        self.start(*self.folders(1, 2, 3, 4, 5, 6))
+        self.await_spreading(6)
+        refused = self.run_command("replace", "s5", f"{MACHINES[0]}:7604", "-o", self.setup, code=REFUSED)
+        self.assertRegex(refused, f"loss of machine {MACHINES[0]}.*host remove s5")
+        self.run_command("host", "set", "s5", "s6", "--machine", "node3")
+        self.run_command("ok-to-stop", "--machine", "Node3")
+        self.run_command("host", "remove", "s6")
+        command = self.begin_waiting("replace", "Node3", MACHINES[3], "-o", self.setup)
+        self.start(self.setup / "replace-Node3/s5")
+        self.assertRegex(must(harness.finish(command, SECONDS_MAX)).stderr, rb"(?s)allow del s6 --all.*their seeds")
 
     @harness.slow
     def test_a_machine_is_replaced_after_the_automatic_rebuild_has_removed_one_of_its_hosts(self):
@@ -289,6 +352,9 @@ class Rotate(Site):
             printed = self.run_command("rotate", "s1", *output, "--no-wait", code=INCOMPLETE)
             self.assertRegex(printed, r"root@10.0.0.1:/etc/areg/s1/host.secret\n.* systemctl reload aregd@s1\n")
             self.assertEqual(len(self.keys("s1")), 2)
+        waiting = self.run_json("rotate", "s1", *output, "--no-wait", code=INCOMPLETE)
+        self.assertEqual((waiting["outcome"], waiting["key"]), ("waiting", self.key_in(Path(waiting["file"]))))
+        self.assertIn("gave up waiting", self.run_command("rotate", "s1", *output, "--timeout", "2s", code=INCOMPLETE))
         for name in ("s1", "s2", "s3"):
             if name == "s3":
                 old = "--seeds", first_seeds, "--config", self.site.seeds
@@ -309,12 +375,24 @@ class Rotate(Site):
             self.assertEqual(self.keys("admin"), [self.key_in(file)])
 
         self.run_command("allow", "add", "web", "1" * 64, "--role", "read", "--prefix", "app/")
-        self.run_command("rotate", "web", *output)
-        self.run_command("rotate", "web", "--finish")
+        key = self.run_json("rotate", "web", *output)["key"]
+        self.assertIn(f"allow del {key}", self.run_command("rotate", "web", "-o", self.setup, code=REFUSED))
+        self.assertEqual(self.run_json("rotate", "web", "--finish")["outcome"], "complete")
         self.assertRegex(self.run_command("allow", "list"), r"web +read +(?!1{64})\w{64} +.*app/")
         self.run_command("rotate", "nobody", code=3)
+        self.run_command("allow", "add", "s2", "2" * 64, "--role", "host")
         self.lose(*self.folders(3))
-        self.assertIn("s3 does not answer", self.run_command("rotate", "s1", *output, code=4))
+        for name in ("s1", "s2"):
+            self.assertIn("s3 does not answer", self.run_command("rotate", name, *output, code=4))
+
+    def test_the_key_of_a_host_that_shares_its_machine_does_not_go_to_the_folder_of_the_service(self):
+        self.run_command("init", "--shards", 1, "--metrics", "none", "-o", self.setup,
+                         *(f"{MACHINES[0]}:{port}" for port in (7600, 7601, 7602)))
+        self.start(*self.folders(1, 2, 3))
+        self.await_health()
+        printed = self.run_command("rotate", "s2", "-o", self.site.dir, "--no-wait", code=INCOMPLETE)
+        self.assertIn("security.secret", printed)
+        self.assertNotIn("/etc/areg", printed)
 
 
 if __name__ == "__main__":
