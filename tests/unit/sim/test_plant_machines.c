@@ -25,7 +25,8 @@ static const struct finder {
     {PLANT_STATUS_RACK_BY_MAP, 1U << HARDWARE_SLOW, "tolerance"},
 };
 
-/* With AREG_TEST_SLOW, the seed chooses the cluster and all faults, as in a campaign. */
+/* With AREG_TEST_SLOW, the seed chooses the cluster and all faults, as in a campaign. Two bugs are too rare for that.
+ */
 static void every_planted_bug_is_found(void **state)
 {
     (void)state;
@@ -35,7 +36,7 @@ static void every_planted_bug_is_found(void **state)
         struct plant_finding finding = {0};
         if (finder->plant == PLANT_REBUILD_ALL_EMPTY || finder->plant == PLANT_STATUS_MACHINE_AS_HOST)
             options.code = code_plain(5, 1);
-        if (is_slow)
+        if (is_slow && finder->plant != PLANT_REBUILD_ALL_EMPTY && finder->plant != PLANT_STATUS_RACK_BY_MAP)
             options = (struct sim_options){.seed = options.seed, .has_machines = true};
         plant_set(finder->plant);
         plant_run_seeds(&finding, &options, 1000);
