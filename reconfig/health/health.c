@@ -45,7 +45,8 @@ static const struct host_asked *find_serving(const struct evidence *evidence, co
     for (unsigned i = 0; i < evidence->stopped_count; i++)
         if (host_id_equal(id, &evidence->stopped[i]))
             return NULL;
-    const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, id);
+    const struct host_asked *host =
+        host_as_member(hosts_find(evidence->hosts, evidence->host_count, id), &config->members[member_index]);
     const enum member_state state = member_state(config, member_index, host);
     const bool is_trusted = (PLANTED(PLANT_STATUS_TRUSTS_HUNG) && state == MEMBER_STALLED) ||
                             (PLANTED(PLANT_STATUS_TRUSTS_EMPTY) && state == MEMBER_SILENT);

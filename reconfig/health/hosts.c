@@ -223,17 +223,26 @@ void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns)
     hosts_free(hosts, count);
 }
 
+static void host_fini(struct host_asked *host)
+{
+    for (unsigned i = 0; host->probes && i < host->probe_count; i++)
+        slice_unref(&host->probes[i].next.descriptor);
+    free(host->text);
+    free(host->probes);
+    allow_unref(host->list);
+    host->list = NULL;
+    host_set_status(host, NULL);
+    host->probes = NULL;
+}
+
 void hosts_fini(struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++) {
-        for (unsigned j = 0; hosts[i].probes && j < hosts[i].probe_count; j++)
-            slice_unref(&hosts[i].probes[j].next.descriptor);
-        free(hosts[i].text);
-        free(hosts[i].probes);
-        allow_unref(hosts[i].list);
-        hosts[i].list = NULL;
-        host_set_status(&hosts[i], NULL);
-        hosts[i].probes = NULL;
+        if (hosts[i].predecessor)
+            host_fini(hosts[i].predecessor);
+        free(hosts[i].predecessor);
+        hosts[i].predecessor = NULL;
+        host_fini(&hosts[i]);
     }
 }
 
@@ -379,8 +388,15 @@ static enum member_state judge_host(const struct host_asked *host, const struct 
     return MEMBER_UP;
 }
 
+const struct host_asked *host_as_member(const struct host_asked *host, const struct member *member)
+{
+    return host && host->predecessor && strcmp(host->predecessor->address, member->address) == 0 ? host->predecessor
+                                                                                                 : host;
+}
+
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)
 {
+    host = host_as_member(host, &config->members[member_index]);
     return judge_host(host, &config->members[member_index], config->cluster,
                       host ? probed_status(config, host) : REPLY_OK);
 }

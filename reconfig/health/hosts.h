@@ -40,7 +40,8 @@ struct host_asked {
     struct host_probe *probes; /* allocated by host_probe_add(); NULL: no probes */
 
     const char *new_address; /* by view_ask(), lent by the engine: it runs there, and a configuration has another one */
-    enum denial denial;      /* why the last attempt to connect was refused, by the host or by us */
+    struct host_asked *predecessor; /* by view_ask(), owned: a host with this id that still runs at a former address */
+    enum denial denial;             /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof;
     bool is_too_old;          /* a host runs there, whose release we do not talk to; so it is not up */
     bool is_up;               /* the host answered HELLO */
@@ -95,6 +96,8 @@ bool host_has_lost_files(const struct host_asked *host);
 /** Whether the host reports another cluster file than the one with this digest. */
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 
+/** The one of `host` and its predecessor that stands for this member. NULL if `host` is. */
+const struct host_asked *host_as_member(const struct host_asked *host, const struct member *member);
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);
 /** The same for the host at this position of the map. With the incarnation that the map wants, it counts as up. */

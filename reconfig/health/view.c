@@ -9,6 +9,7 @@
 #include "reconfig/health/findings.h"
 #include "reconfig/health/health.h"
 #include "reconfig/health/lost.h"
+#include "reconfig/health/predecessors.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -448,6 +449,8 @@ enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cl
         hosts_free(view->hosts, view->host_count);
         error = ask(inquiry, VIEW_ALL_LIST, view);
     }
+    if (!error && kind != VIEW_ALL_QUICK)
+        error = predecessors_ask(inquiry, &view->shards, view->hosts, view->host_count);
     if (!error)
         shards_note_restores(&view->shards, view->hosts, view->host_count);
     for (unsigned i = 0; i < view->host_count && !error; i++)

@@ -45,14 +45,19 @@ static void judge(struct stop_check *check, const struct host_id *ids, unsigned 
     }
 }
 
+static bool is_on_machine(const struct stop_check *check, const struct host_asked *host)
+{
+    char machine[ADDRESS_BYTES_MAX + 1];
+    return host && map_machine_of(check->view.shards.map, &host->id, host->address, machine)[0] &&
+           address_names_equal(machine, check->machine);
+}
+
 static enum exit_code add_hosts_of_machine(const struct admin *admin, struct stop_check *check)
 {
     const struct cluster_view *view = &check->view;
-    char machine[ADDRESS_BYTES_MAX + 1];
     bool is_found = false;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!map_machine_of(view->shards.map, &host->id, host->address, machine)[0] ||
-            !address_names_equal(machine, check->machine))
+        if (!is_on_machine(check, host) && !is_on_machine(check, host->predecessor))
             continue;
         unsigned i = 0;
         while (i < check->id_count && !host_id_equal(&check->ids[i], &host->id))

@@ -259,6 +259,26 @@ class Replace(Site):
         self.lose(*self.folders(5, 6))
         self.assert_replaced(before, folders, MACHINES[3])
 
+    def test_status_counts_on_the_old_hosts_while_they_are_replaced(self):
+        self.begin()
+        must(self.site.areg("put", "--stdin", stdin=b"".join(b"big%d\t%s\n" % (i, b"x" * 50000) for i in range(32))))
+        words = "replace", MACHINES[2], MACHINES[3], "-o", self.site.dir, "--rate", "1kB/s"
+        self.run_command(*words, "--no-wait", code=INCOMPLETE)
+        self.start(*(self.site.dir / f"replace-{MACHINES[2]}" / name for name in ("s5", "s6")))
+        self.addCleanup(self.enterContext(self.site.reconfig_begin(*words)).kill)
+
+        def tolerance_in_change():
+            status = json.loads(self.site.reconfig("status", "--json").stdout)
+            is_moving = any(shard["pending"] for shard in status["shards"])
+            return is_moving and status["pools"][0]["machine_tolerance"]
+
+        harness.wait_until(tolerance_in_change, SECONDS_MAX, "the change tolerates the loss of a machine")
+        self.assertNotIn("no member is on", self.site.reconfig("ok-to-stop", "--machine", MACHINES[2]).stderr.decode())
+        self.lose(*self.folders(1))
+        shown = self.site.reconfig("status")
+        self.assertNotIn(b"unavailable", shown.stdout)
+        self.assertNotIn(b"rescue", shown.stdout)
+
     @harness.slow
     def test_a_replacement_keeps_the_tolerance_and_names_the_keys_and_seeds_that_are_left(self):
         self.disk_list = ",".join(map(str, self.disks))
