@@ -131,7 +131,8 @@ const char *rebuild_why_spared(const struct cluster_view *view, unsigned positio
     const char *reason = REASONS[state_at(view, position)];
     if (reason)
         return reason;
-    return is_elsewhere(view, position) ? "it runs at another address than the map has" : "other hosts still reach it";
+    return is_elsewhere(view, position) ? "it runs at another address than the map has"
+                                        : "other hosts have heard it in the last 5 s; that changes if it stays silent";
 }
 
 /* ---------------------------------------------------------------- outages */

@@ -205,11 +205,11 @@ const struct command command_rotate = {
     .summary = "give a host, a client or an admin a new key, and remove the old one",
     .text =
         "Write a new key to NAME-XXXXXXXX.secret, and list it with the role and limits of NAME. Both keys work until\n"
-        "the end, so nothing has to stop. After an interruption, repeat the command in the same directory.\n\n"
+        "the end. After an interruption, repeat the command in the same directory.\n\n"
         "For a host, print the commands that install the file, and wait until the host uses it. Then update the\n"
         "seeds in your settings file, and remove all other keys of the host. The wait ends after an hour, or after\n"
         "--timeout if it is given.\n\n"
-        "For a client or an admin, give the file to all users of the key. Then run the command with --finish.\n\n"
+        "For a client or an admin, restart all users of the key with the file. Then run the command with --finish.\n\n"
         "Exit code: 0 done, 3 no such name, 4 hosts do not answer, 5 conflict, 6 not complete (repeat the command),\n"
         "7 no admin's key, 9 refused as unsafe.",
     .examples = "  areg-reconfig rotate s3\n"

@@ -176,6 +176,20 @@ static void print_start_over(FILE *to, const struct cluster_view *view, const st
               to);
 }
 
+static void print_replacement(FILE *to, const struct cluster_view *view, const struct advice *advice)
+{
+    if (advice->is_automatic) {
+        print_hosts(to, "keep", &advice->remedy, " running, and wait for the automatic rebuild\n");
+    } else if (advice->machine[0]) {
+        fprintf(to, "get a new machine, and run: areg-reconfig replace %s ADDRESS\n",
+                escape_shell_word(advice->machine).text);
+        if (advice->can_spare_machine)
+            print_command_line(to, "  or, to go on with the other machines: ", view, &advice->command);
+    } else {
+        print_preparation_and_command(to, view, &advice->command);
+    }
+}
+
 static void print_advice(FILE *to, const struct cluster_view *view, const struct advice *advice)
 {
     const struct remedy *remedy = &advice->remedy;
@@ -193,6 +207,8 @@ static void print_advice(FILE *to, const struct cluster_view *view, const struct
         print_lost_remedy(to, view, advice);
         break;
     case REMEDY_REPLACE_HOSTS:
+        print_replacement(to, view, advice);
+        break;
     case REMEDY_RESUME:
     case REMEDY_RESCUE:
         print_preparation_and_command(to, view, &advice->command);
@@ -252,6 +268,10 @@ void next_step_print(FILE *to, const struct next_step *next)
     if (next->if_gone.remedy.step != REMEDY_NONE) {
         fputs("  if that is impossible: ", to);
         print_advice(to, view, &next->if_gone);
+    }
+    if (next->meanwhile.remedy.step != REMEDY_NONE) {
+        print_hosts(to, "  the rebuild of", &next->meanwhile.remedy, " need not wait; ");
+        print_command_line(to, "run now: ", view, &next->meanwhile.command);
     }
 }
 
@@ -348,6 +368,10 @@ static void write_advice(struct json_writer *json, const struct call *call, cons
         write_hosts(json, "old_directories_first", &advice->old_directories);
     if (advice->command.verb != VERB_NONE && advice->remedy.step != REMEDY_START_OVER)
         write_command(json, call, view, &advice->command);
+    if (advice->is_automatic)
+        json_bool(json, "automatic", true);
+    if (advice->machine[0])
+        json_text(json, "machine", advice->machine);
 }
 
 void next_step_write_json(struct json_writer *json, const char *name, const struct call *call,
@@ -362,6 +386,11 @@ void next_step_write_json(struct json_writer *json, const char *name, const stru
     if (next->if_gone.remedy.step != REMEDY_NONE) {
         json_begin_object(json, "if_gone");
         write_advice(json, call, next->view, &next->if_gone);
+        json_end_object(json);
+    }
+    if (next->meanwhile.remedy.step != REMEDY_NONE) {
+        json_begin_object(json, "meanwhile");
+        write_advice(json, call, next->view, &next->meanwhile);
         json_end_object(json);
     }
     json_end_object(json);

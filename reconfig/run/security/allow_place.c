@@ -112,7 +112,10 @@ static enum exit_code store_in_cluster(struct allow_place *place)
                                "still take effect; repeat the command when the hosts reach each other",
                                shard_name(shard).text, lacking);
     if (lacking[0])
-        admin_warn(admin, "not stored yet on:%s; these hosts fetch the change when they reach the others", lacking);
+        admin_warn(
+            admin,
+            "the change of the allow-list is not stored yet on:%s; these hosts fetch it when they reach the others",
+            lacking);
     return EXIT_CODE_OK;
 }
 

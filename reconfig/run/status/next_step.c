@@ -1,10 +1,13 @@
 #include "reconfig/run/status/next_step.h"
 
+#include "core/cluster/domains.h"
 #include "core/cluster/map_pools.h"
+#include "core/level.h"
 #include "core/plant.h"
 #include "reconfig/health/balance.h"
 #include "reconfig/health/findings.h"
 #include "reconfig/health/health.h"
+#include "reconfig/health/rebuild.h"
 #include "reconfig/run/recovery/rescue_advice.h"
 #include "reconfig/run/status/shard_facts.h"
 
@@ -494,6 +497,58 @@ static enum acceptance acceptance_of(const struct cluster_view *view, const stru
     return revives ? ACCEPT_KEPT : ACCEPT_OLD_COPY;
 }
 
+/* An admin's removal would keep the host from returning by itself on a new disk. */
+static bool is_left_to_rebuild(const struct situation *situation, const struct remedy *remedy)
+{
+    const struct cluster_view *view = situation->view;
+    const struct map *map = shards_founded_map(&view->shards);
+    if (situation->pool || !map)
+        return false;
+    for (unsigned i = 0; i < remedy->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &remedy->hosts[i].id);
+        if (!host || !host_has_lost_files(host) || map_host_index(map, &host->id) < 0)
+            return false;
+    }
+    const struct rebuild_outlook outlook = rebuild_outlook_of(view);
+    for (unsigned i = 0; i < remedy->host_count; i++)
+        if (!host_set_has(&outlook.failed, (unsigned)map_host_index(map, &remedy->hosts[i].id)))
+            return false;
+    return outlook.failed_count > 0 && !outlook.obstacle[0];
+}
+
+/* Name the machine, if it has several hosts, none of them answers, and the step is about no other host. */
+static void name_dead_machine(const struct cluster_view *view, struct advice *advice)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    const struct remedy *remedy = &advice->remedy;
+    const int first = map && remedy->host_count > 1 ? map_host_index(map, &remedy->hosts[0].id) : -1;
+    if (first < 0)
+        return;
+    const struct domains machines = domains_of(map, DOMAIN_MACHINE);
+    struct host_set lost = {0};
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &map->hosts[i].id);
+        if (machines.first[i] != machines.first[first] || map->hosts[i].is_leaving)
+            continue;
+        if (host && host_is_there(host))
+            return;
+        host_set_add(&lost, i);
+    }
+    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
+        const int position = map_host_index(map, &host->id);
+        if (position < 0 || !host_set_has(&lost, (unsigned)position))
+            return;
+    }
+    host_machine(&map->hosts[first], advice->machine);
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (strcmp(map->hosts[i].id.text, advice->machine) == 0) /* `replace` would take it for that one host. */
+            advice->machine[0] = 0;
+    advice->can_spare_machine = advice->command.verb == VERB_HOST_REMOVE;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (map_pool_is_chosen(pool, NULL))
+            advice->can_spare_machine &= domains_can_be_tolerated(map, DOMAIN_MACHINE, pool, pool->pool.code, &lost);
+}
+
 /* Complete an advice that has only its remedy. */
 static void complete(const struct situation *situation, struct advice *advice)
 {
@@ -504,12 +559,58 @@ static void complete(const struct situation *situation, struct advice *advice)
     advice->old_directories = emptied_hosts(situation, remedy);
     advice->continues_rescue = remedy->needs_rescue && shards_have_unfinished_rescue(&situation->view->shards);
     advice->command = command_of(situation, remedy);
+    if (remedy->step == REMEDY_REPLACE_HOSTS && !remedy->needs_rescue) {
+        advice->is_automatic = is_left_to_rebuild(situation, remedy);
+        name_dead_machine(situation->view, advice);
+    }
     if (remedy->step == REMEDY_ACCEPT_DATA)
         advice->acceptance = acceptance_of(situation->view, remedy);
     if (remedy->step == REMEDY_REPLACE_LOST && !remedy->needs_rescue && situation->rescue.needs_rescue) {
         advice->keep_older = command_of(situation, &situation->rescue);
         advice->keep_older.on_lost = "older";
     }
+}
+
+static bool names(const struct remedy *remedy, const struct host_id *id)
+{
+    for (unsigned i = 0; i < remedy->host_count; i++)
+        if (host_id_equal(&remedy->hosts[i].id, id))
+            return true;
+    return false;
+}
+
+/* Whether a write quorum serves, and each other member is empty and to be rebuilt, or is down and can join late. */
+static bool can_rebuild_now(const struct cluster_view *view, const struct shard *shard, const struct remedy *rebuild)
+{
+    const struct config *config = &shard->current;
+    struct voters up = {0};
+    if (!shard->has_current || shard->has_pending)
+        return false;
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config->members[i].id);
+        const enum member_state state = member_state(config, i, host);
+        const bool is_expected = names(rebuild, &config->members[i].id) ? state == MEMBER_SILENT
+                                                                        : state == MEMBER_UP || state == MEMBER_DOWN;
+        if (!is_expected || (state != MEMBER_DOWN && !level_has(host->hello.level, FEATURE_JOINS_LATE)))
+            return false;
+        if (state == MEMBER_UP)
+            voters_add(&up, i);
+    }
+    /* A member that is down may have the fragments that a lost value lacks. */
+    return code_is_quorum(config->code, QUORUM_WRITE, up) && !shard_facts_of(view, shard, STANDING_DOWN).has_lost;
+}
+
+/* The part of `if_gone` that need not wait for the hosts that are down (docs/internals/protocol.md, "Joining late"). */
+static struct remedy rebuild_meanwhile(const struct cluster_view *view, const struct remedy *if_gone)
+{
+    struct remedy rebuild = {.step = REMEDY_REPLACE_HOSTS};
+    for (unsigned i = 0; if_gone->step == REMEDY_REPLACE_HOSTS && i < if_gone->host_count; i++)
+        if (if_gone->hosts[i].successor == SUCCESSOR_ITSELF)
+            rebuild.hosts[rebuild.host_count++] = if_gone->hosts[i];
+    bool works = rebuild.host_count > 0 && !if_gone->needs_rescue;
+    for (const struct shard *shard = view->shards.at; works && shard < view->shards.at + view->shards.count; shard++)
+        works = can_rebuild_now(view, shard, &rebuild);
+    return works ? rebuild : (struct remedy){.step = REMEDY_NONE};
 }
 
 static bool needs_move(const struct cluster_view *view, enum remedy_step step)
@@ -559,4 +660,7 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
         return;
     next->if_gone.remedy = if_gone;
     complete(&situation, &next->if_gone);
+    next->meanwhile.remedy = rebuild_meanwhile(view, &if_gone);
+    if (next->meanwhile.remedy.step != REMEDY_NONE)
+        complete(&situation, &next->meanwhile);
 }

@@ -24,12 +24,17 @@ struct advice {
     bool continues_rescue;
     struct advised_command command;
     struct advised_command keep_older; /* instead of writing lost registers anew: the rescue with --on-lost older */
+    /* With REMEDY_REPLACE_HOSTS, there may be a better way than `command`. */
+    bool is_automatic;                   /* the automatic rebuild will remove the hosts, and await their new disks */
+    char machine[ADDRESS_BYTES_MAX + 1]; /* the hosts are those of this machine, for `areg-reconfig replace`; or "" */
+    bool can_spare_machine;              /* `command` removes them, and the pools can still tolerate a lost machine */
 };
 
 struct next_step {
     const struct cluster_view *view;
     struct advice first;
-    struct advice if_gone; /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
+    struct advice if_gone;   /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
+    struct advice meanwhile; /* after REMEDY_START_HOSTS: the rebuild of empty hosts, if it need not wait for those */
 };
 
 /** Call it after hosts_take_facts(). Commands are limited to `pool`, unless it is NULL. It and `view` are borrowed. */

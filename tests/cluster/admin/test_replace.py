@@ -225,6 +225,7 @@ class Replace(Site):
         words = "replace", MACHINES[1], "-o", self.setup
         self.assertIn(f"ok-to-stop --machine {MACHINES[1]}", self.run_command(*words, code=REFUSED))
         self.lose(*self.folders(3, 4))
+        self.assertIn(f"run: areg-reconfig replace {MACHINES[1]} ADDRESS", self.site.reconfig("status").stdout.decode())
         self.assertIn("give --disks", self.run_command(*words[:2], "-o", self.site.dir, code=2))
         self.assertIn("enable --now aregd@s4\n", self.run_command(*words, "--no-wait", code=INCOMPLETE))
         self.assertIn("unfinished", self.run_command(*words, MACHINES[3], code=CONFLICT))

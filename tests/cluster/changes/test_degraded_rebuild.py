@@ -46,6 +46,7 @@ class DegradedRebuild(unittest.TestCase):
         with self.cluster("degraded-apply") as cluster:
             cluster.kill("s1")
             empty(cluster, "s5")
+            self.assertIn(b"run now: areg-reconfig apply replace s5 s5", cluster.reconfig("status").stdout)
             self.assertIn(NOTE, must(cluster.reconfig("apply", "replace", "s5", "s5")).stderr)
             cluster.kill("s2")
             self.check_values(cluster)

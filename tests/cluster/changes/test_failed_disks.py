@@ -44,7 +44,11 @@ class FailedDisks(unittest.TestCase):
 
     def replace_a_host_without_its_files(self) -> None:
         with self.rebuilding_s1("rebuild-deleted", 4, FAILED) as (cluster, _):
+            must(cluster.reconfig("auto-rebuild", "1h"))
             shutil.rmtree(cluster.dir / "s1")
+            advice = b"next: keep s1 running, and wait for the automatic rebuild"
+            harness.wait_until(lambda: advice in cluster.reconfig("status").stdout, 60, "status says to wait")
+            must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
 
     def rebuild_an_empty_host_in_place(self) -> None:
         with self.rebuilding_s1("rebuild-empty", 3, "rebuilt in place: s1@") as (cluster, _):

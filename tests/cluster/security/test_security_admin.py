@@ -217,7 +217,8 @@ class Closed(KeysTest):
 
     def test_a_change_needs_a_majority_and_the_others_catch_up(self) -> None:
         self.hosts["s3"].kill()
-        self.assertIn("not stored yet on: s3;", self.admin("allow", "add", "web", self.keygen("web"), "--role", "read"))
+        self.assertIn("allow-list is not stored yet on: s3;",
+                      self.admin("allow", "add", "web", self.keygen("web"), "--role", "read"))
         self.hosts["s2"].kill()
         self.assertIn("nothing was changed", self.admin("allow", "del", "web", "--timeout", "1500", code=4))
         self.start("s2")

@@ -85,7 +85,7 @@ static void a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed(v
     }
     set_down("7");
     set_status(3, "{\"heard_ms\":{\"s7@tcp://a:1\":0}}");
-    expect_spared("still reach it");
+    expect_spared("heard it in the last 5 s");
 }
 
 static void expect_limit(const char *limit)

@@ -263,6 +263,40 @@ static void a_rescue_does_not_count_on_a_spare_host_that_is_down(void **state)
     assert_string_equal(advised(), "rescue s4=NEW@ADDRESS s5=NEW@ADDRESS");
 }
 
+static void an_empty_host_is_rebuilt_while_another_is_down_if_a_write_quorum_serves(void **state)
+{
+    (void)state;
+    rescued_open();
+    stop("6");
+    empty("4");
+    assert_non_null(strstr(printed(NULL), "next: bring back s6\n"));
+    assert_non_null(strstr(text, "\n  the rebuild of s4 need not wait; run now: areg-reconfig apply replace s4 s4\n"));
+    assert_non_null(strstr(printed(&(struct call){0}), "\"meanwhile\":{\"step\":\"replace_hosts\",\"hosts\":[\"s4\"]"));
+    rescued.hosts[0].hello.level = 0;
+    assert_null(strstr(printed(NULL), "need not wait"));
+
+    rescued_open();
+    stop("5");
+    empty("4");
+    assert_null(strstr(printed(NULL), "need not wait"));
+}
+
+static void a_dead_machine_is_replaced_as_a_whole(void **state)
+{
+    (void)state;
+    rescued_open();
+    struct map *map = rescued.view.shards.map;
+    strcpy(map->hosts[4].address, "tcp://10.0.0.3:5");
+    strcpy(map->hosts[5].address, "tcp://10.0.0.3:6");
+    stop("5");
+    assert_null(strstr(printed(NULL), "machine"));
+    stop("6");
+    assert_string_equal(printed(NULL), "next: bring back s5 s6\n  if that is impossible: get a new machine, and run: "
+                                       "areg-reconfig replace 10.0.0.3 ADDRESS\n");
+    strcpy(map->hosts[0].address, "tcp://10.0.0.3:1");
+    assert_null(strstr(printed(NULL), "machine"));
+}
+
 static void a_host_that_serves_is_never_named(void **state)
 {
     (void)state;
@@ -378,6 +412,8 @@ int main(void)
         cmocka_unit_test(nobody_is_told_to_wait_for_a_transfer_to_a_lost_host),
         cmocka_unit_test(a_host_is_not_removed_while_a_pool_in_the_making_needs_it),
         cmocka_unit_test(a_rescue_does_not_count_on_a_spare_host_that_is_down),
+        cmocka_unit_test(an_empty_host_is_rebuilt_while_another_is_down_if_a_write_quorum_serves),
+        cmocka_unit_test(a_dead_machine_is_replaced_as_a_whole),
         cmocka_unit_test(a_host_that_serves_is_never_named),
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
