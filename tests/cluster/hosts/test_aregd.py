@@ -117,11 +117,13 @@ class AregdTest(unittest.TestCase):
         with open(harness.SOURCE_DIR / "docs/reference/status.md", encoding="utf-8") as page:
             documented = re.findall(r"^\| `([\w.]+)` \|", page.read(), re.MULTILINE)
         # The other figures of security need a key; test_allow_list.py compares those.
-        optional = r"security\.(?!state)|metrics_|mount$"
+        optional = r"security\.(?!state)|metrics_|mount$|founder$"
         self.assertEqual([name for name in documented if not re.match(optional, name)], figures)
 
     def test_every_path_that_other_programs_read_has_a_row(self):
-        rows = re.findall(r"^metric\t(\S+)", self.run_aregd("--describe").stdout, re.MULTILINE)
+        described = self.run_aregd("--describe").stdout
+        rows = re.findall(r"^metric\t(\S+)", described, re.MULTILINE)
+        rows += [f"settings.{name}" for name in re.findall(r"^setting\t(\S+)", described, re.MULTILINE)]
         with open(harness.SOURCE_DIR / "core/cluster/figures.h", encoding="utf-8") as header:
             paths = re.findall(r'^#define FIGURE_\w+ "(.*)"', header.read(), re.MULTILINE)
         self.assertEqual(len(rows), len(set(rows)))

@@ -172,7 +172,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 0 0 - - [0 0] [0 0] [] -]",
         "[3 1 2 0 0 - - [0 0] [0 0] [] [0 0]]",
         "[3 1 2 0 0 - 16777216 [0 0] [0 0] [] [1 0] - [] 4 0xffffffff 7]",
-        "[4 1 2 0 0 - - 0xffffffff 7]",
+        "[4 1 2 0 0 - - 0xffffffff t 7]",
         "[3 1 2 9 0 - - 2 2 #1 -]", /* a refusal behind one for release 0.2.0 */
         "[3 1 2 0 0 - - [1 0] [2 0] [[[0 1] 0 0 0 0] [[1 0] 0 0 0 1 - 7] [[1 1] 9 8 7 0]] -]",
         "[4 1 2 0 0 - -]",
@@ -297,7 +297,7 @@ static void a_body_that_is_not_right_is_refused(void **state)
         {"[6 1 2 0 0 - - t -]", "the payload's checksum is not a number"},
         {"[7 1 2 0 0 - 1 #8]", "the payload's checksum is not a number"},
         {"[7 1 2 0 0 - -]", "a field is missing"},
-        {"[4 1 2 0 0 - - 0 [[[[[[[[]]]]]]]]]", "nested too deeply"},
+        {"[4 1 2 0 0 - - 0 f [[[[[[[[]]]]]]]]]", "nested too deeply"},
         {"[3 1 2 0 0 - - [0 0] [0 0] [] - - [1] 0 0]", "the handoffs do not match the entries"},
         {"[10 1 2 0 0 - -]", "a field is missing"},
         {"[10 1 2 0 0 - - 1 [0 0] [0 0] -]", "`is granted` is not a boolean"},
