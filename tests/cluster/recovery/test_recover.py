@@ -6,6 +6,7 @@ Rows that are marked as slow need AREG_TEST_SLOW=1.
 
 import contextlib
 import json
+import os
 import re
 import shutil
 import signal
@@ -13,11 +14,13 @@ import struct
 import unittest
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 import harness
 import proxy
 from disasters import LARGE, DisasterTest, value_of
 from harness import SOURCE_DIR, must, slow
+from monitoring.test_slow_hosts import DELAY_MS, LAYER
 from tracing import hanging_commit
 
 PAGE = SOURCE_DIR / "docs/operate/recover.md"
@@ -110,6 +113,23 @@ class Rows(DisasterTest):
         with hanging_commit(self.cluster.hosts()["s2"]["pid"], lambda: self.cluster.areg_begin("put", "k0", "anew")):
             self.see()
             self.admin(0, "apply", "replace", "s2", *self.cluster.add_hosts("s6"))
+
+    @slow
+    @row("is slow")
+    def test_a_slow_disk_is_changed(self) -> None:
+        with mock.patch.dict(os.environ, LAYER):
+            self.start(sync="batch")
+        (delay := self.cluster.dir / "s2.delay").write_text(str(DELAY_MS))
+
+        def is_named_after_a_write() -> bool:
+            self.put({"k0": "anew"})
+            return self.symptom.encode() in self.cluster.reconfig("status").stdout
+
+        harness.wait_until(is_named_after_a_write, 90, "status names s2")
+        self.see()
+        delay.unlink()
+        self.empty("s2")
+        self.admin(0, *self.advised(self.await_status("replace s2 s2")))
 
     @slow
     @row("another host answers")
