@@ -62,12 +62,13 @@ void machines_lay_out(struct sim *sim)
     if (random_below(&sim->random, 2))
         machines->rack_count = (uint32_t)u64_min(draw_between(sim, 2, 4), machines->count);
     const uint64_t dice = random_below(&sim->random, 5);
-    CHECK(machines->count > 0);
+    const uint32_t count = machines->count;
+    CHECK(count > 0);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         struct sim_hardware *hardware = &sim->hosts[i].hardware;
-        hardware->machine = dice == 0 ? i * machines->count / sim->host_count : i % machines->count;
-        if (dice == 1 && i >= machines->count)
-            hardware->machine = (uint32_t)random_below(&sim->random, machines->count);
+        hardware->machine = dice == 0 ? i * count / sim->host_count : i % count;
+        if (dice == 1 && i >= count)
+            hardware->machine = (uint32_t)draw_between(sim, 0, count - 1);
         hardware->rack = machines->rack_count ? 1 + hardware->machine % machines->rack_count : 0;
     }
 }
