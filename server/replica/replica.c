@@ -132,7 +132,7 @@ void reply_begin(const struct request *request, struct reply *reply)
     reply->fence = FENCE_NONE;
     reply->next = (struct link){0};
     reply->ceiling_z = 0;
-    reply->needs_no_flush = false;
+    reply->is_crowded = reply->needs_no_flush = false;
     reply->late_slot = 0;
     reply->payload = (struct slice){0};
 }
