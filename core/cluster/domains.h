@@ -2,7 +2,7 @@
  * Failure domains: which hosts of a map fail together. A host is given by its position in the map.
  *
  * A host's machine is its setting `machine`, or else the name in its address. The map's encoding has no room for the
- * setting, so whoever places slots or counts machines first puts the names into its own copy of the map.
+ * setting, so a program adds the names to its own copy of the map before it places slots or counts machines.
  */
 #ifndef CORE_CLUSTER_DOMAINS_H
 #define CORE_CLUSTER_DOMAINS_H

@@ -41,7 +41,7 @@ struct rebuild_outlook {
 struct rebuild_outlook rebuild_outlook_of(const struct cluster_view *view);
 /** Why a host of `spared` is not removed: "it waits for other members". */
 const char *rebuild_why_spared(const struct cluster_view *view, unsigned position);
-/** Why the awaited hosts on new disks are not added; "": they will be, or there are none. */
+/** What prevents the return of removed hosts that run on new disks; "" if nothing does. */
 void rebuild_check_return(const struct cluster_view *view, const struct awaited_hosts *awaited,
                           char obstacle[REBUILD_WHY_BYTES]);
 /** The time for a machine whose hosts are all down, if a host has `after_s`. */

@@ -270,7 +270,7 @@ static enum exit_code run_init(struct call *call)
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
         {"disks", 0, FLAG_TEXT, &wish.disks, "LIST", "one host for each of these mount points, on each machine", 0, 0},
         {"auto-rebuild", 0, FLAG_TEXT, &wish.auto_rebuild, "TIME",
-         "rebuild a host that has failed for so long, like 30m (default: off)", 0, 0},
+         "rebuild a failed host after TIME, like 30m (default: off)", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
         {0}};

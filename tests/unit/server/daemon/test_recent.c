@@ -14,7 +14,7 @@ struct clocked {
     uint64_t now_ns;
 };
 
-/* One event after the other, for so long. */
+/* Record events of `each_ns`, one after the other, for `time_ns`. */
 static int64_t run(struct clocked *clocked, uint64_t each_ns, uint64_t time_ns)
 {
     for (const uint64_t end_ns = clocked->now_ns + time_ns; clocked->now_ns < end_ns; clocked->now_ns += each_ns)
