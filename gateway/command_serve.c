@@ -4,6 +4,7 @@
  */
 #include "core/base/minmax.h"
 #include "core/cli/environment.h"
+#include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "gateway/commands.h"
@@ -24,6 +25,8 @@ enum {
     PROBE_MS = 2000,
     STOP_MS = 10000,
     OWN_DESCRIPTOR_COUNT = 384, /* for the hosts, the metrics' server and files */
+    HUB_DESCRIPTOR_COUNT = HOST_COUNT_MAX + 4,
+    HUB_COUNT_DEFAULT_MAX = 32,
 };
 
 struct service {
@@ -35,6 +38,7 @@ struct service {
     struct tls_files tls;
     bool allows_plain;
     uint64_t memory_bytes;
+    uint64_t hub_count;
     uint64_t idle_ms;
     uint64_t day_ms;
     uint64_t ready_fd; /* 0: none */
@@ -199,7 +203,12 @@ static void set_limits(struct service *service)
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
     const unsigned count = (unsigned)getdtablesize();
-    const unsigned own_count = (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + 2 * SPARE_CONNECTION_COUNT);
+    const unsigned first_count = (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + 2 * SPARE_CONNECTION_COUNT);
+    /* Further hubs may take half of the other descriptors. */
+    const unsigned further_count =
+        (unsigned)u64_min(service->hub_count - 1, (count - first_count) / 2 / HUB_DESCRIPTOR_COUNT);
+    const unsigned own_count = first_count + further_count * HUB_DESCRIPTOR_COUNT;
+    service->gateway.handles.hub_count = 1 + further_count;
     admission_init(&service->gateway.admission, service->memory_bytes, (count - own_count) / 2); /* each with a spool */
     /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
     mallopt(M_ARENA_MAX, 1); /* Each further heap would keep its own freed memory. */
@@ -300,6 +309,9 @@ static void announce(const struct call *call, struct service *service)
     const struct gateway *gateway = &service->gateway;
     log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users: %zu", service->endpoint,
               gateway->admission.connection_count_max, gateway->users.count);
+    if (gateway->handles.hub_count < service->hub_count)
+        log_write(&gateway->log, LOG_WARN, "using %u of %u hubs, for lack of file descriptors; raise ulimit -n",
+                  gateway->handles.hub_count, (unsigned)service->hub_count);
     if (gateway->expirer.day_s != DAY_S)
         log_write(&gateway->log, LOG_WARN, "objects expire early: a day of the lifecycle rules has %u s",
                   (unsigned)gateway->expirer.day_s);
@@ -337,6 +349,9 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
         {"domain", 0, FLAG_TEXT, &gateway->domain, "NAME", "also take buckets from host names like BUCKET.NAME", 0, 0},
         {"memory", 0, FLAG_BYTES, &service->memory_bytes, "SIZE",
          "limit the memory; each MiB allows one connection (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
+        {"hubs", 0, FLAG_COUNT, &service->hub_count, "COUNT",
+         "connect to each host up to COUNT times, to use as many cores (default: the cores, up to 32)", 1,
+         AREG_HUB_COUNT_MAX},
         {"idle-timeout", 0, FLAG_TIME, &service->idle_ms, "TIME", "close a silent connection after TIME (default: 60s)",
          1000, 86400000},
         {"lifecycle-day", 0, FLAG_TIME, &service->day_ms, "TIME",
@@ -374,6 +389,7 @@ static enum exit_code run_serve(struct call *call)
                               .listen = "7680",
                               .log_format = "text",
                               .memory_bytes = 1 << 30,
+                              .hub_count = u64_min(cgroup_core_count(), HUB_COUNT_DEFAULT_MAX),
                               .idle_ms = 60000,
                               .day_ms = DAY_S * UINT64_C(1000)};
     struct gateway *gateway = &service.gateway;

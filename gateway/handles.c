@@ -3,19 +3,83 @@
 #include "core/base/array.h"
 #include "core/base/minmax.h"
 
+/* The load of a full hub: so many small requests, or one large transfer. */
+enum { FULL_LOAD = 32 };
+
+/* ---------------------------------------------------------------- drivers */
+
+/** Moves a hub's pieces while their requests compute digests or wait for their clients. */
+struct hub_driver {
+    struct areg_client *client;
+    pthread_t thread;
+    atomic_bool is_stopping;
+};
+
+static void *drive(void *arg)
+{
+    enum { WAIT_MS = 60000 };
+    struct hub_driver *driver = arg;
+    while (!driver->is_stopping)
+        areg_run(driver->client, WAIT_MS);
+    return NULL;
+}
+
+/* NULL: there is no memory, descriptor or thread. */
+static struct hub_driver *driver_start(struct areg_client *model, unsigned hub_index)
+{
+    struct hub_driver *driver = calloc(1, sizeof *driver);
+    if (!driver)
+        return NULL;
+    if (areg_clone_on_hub(&driver->client, model, hub_index) == AREG_OK &&
+        pthread_create(&driver->thread, NULL, drive, driver) == 0) {
+        pthread_setname_np(driver->thread, "areg hub");
+        return driver;
+    }
+    areg_close(driver->client);
+    free(driver);
+    return NULL;
+}
+
+/* NULL is allowed. */
+static void driver_stop(struct hub_driver *driver)
+{
+    if (!driver)
+        return;
+    driver->is_stopping = true;
+    areg_interrupt(driver->client);
+    pthread_join(driver->thread, NULL);
+    areg_close(driver->client);
+    free(driver);
+}
+
+/* ---------------------------------------------------------------- closing unused handles */
+
 /* NULL: there is none. */
-static struct areg_client *take_unused(struct handles *handles)
+static struct areg_client *take_unused(struct handles *handles, struct hub_handles *hub)
 {
     struct areg_client *client = NULL;
     pthread_mutex_lock(&handles->lock);
-    if (handles->unused_count > 0) {
-        client = handles->idle[--handles->unused_count];
-        handles->idle[handles->unused_count] = handles->idle[--handles->idle_count];
+    if (hub->unused_count > 0) {
+        client = hub->idle[--hub->unused_count];
+        hub->idle[hub->unused_count] = hub->idle[--hub->idle_count];
     } else {
-        handles->unused_count = handles->idle_count;
+        hub->unused_count = hub->idle_count;
     }
     pthread_mutex_unlock(&handles->lock);
     return client;
+}
+
+static void close_unused(struct handles *handles)
+{
+    for (struct hub_handles *hub = handles->hubs; hub < handles->hubs + handles->hub_count; hub++) {
+        for (struct areg_client *client; (client = take_unused(handles, hub));)
+            areg_close(client);
+        pthread_mutex_lock(&handles->lock);
+        struct hub_driver *unused = hub->load == 0 && hub->idle_count == 0 ? hub->driver : NULL;
+        hub->driver = unused ? NULL : hub->driver;
+        pthread_mutex_unlock(&handles->lock);
+        driver_stop(unused);
+    }
 }
 
 void handles_refresh(struct handles *handles, struct areg_client *current)
@@ -28,8 +92,7 @@ void handles_refresh(struct handles *handles, struct areg_client *current)
     handles->model = model;
     pthread_mutex_unlock(&handles->lock);
     areg_close(former);
-    while ((former = take_unused(handles)))
-        areg_close(former);
+    close_unused(handles);
 }
 
 void handles_replace(struct handles *handles, struct areg_client *current)
@@ -37,43 +100,102 @@ void handles_replace(struct handles *handles, struct areg_client *current)
     handles_refresh(handles, current);
     pthread_mutex_lock(&handles->lock);
     handles->generation++;
-    handles->unused_count = handles->idle_count;
+    for (unsigned i = 0; i < handles->hub_count; i++)
+        handles->hubs[i].unused_count = handles->hubs[i].idle_count;
     pthread_mutex_unlock(&handles->lock);
-    for (struct areg_client *client; (client = take_unused(handles));)
-        areg_close(client);
+    close_unused(handles);
 }
 
-struct areg_client *handles_take(struct handles *handles, uint64_t *generation)
+/* ---------------------------------------------------------------- lending */
+
+static unsigned load_of(struct loan loan)
+{
+    return loan.is_large ? FULL_LOAD : 1;
+}
+
+/* With the lock: the first hub that is not full, or else the one with the least load. */
+static unsigned choose_hub(const struct handles *handles)
+{
+    unsigned best = 0;
+    for (unsigned i = 1; i < handles->hub_count && handles->hubs[best].load >= FULL_LOAD; i++)
+        if (handles->hubs[i].load < handles->hubs[best].load)
+            best = i;
+    return best;
+}
+
+struct areg_client *handles_take(struct handles *handles, struct loan *loan)
 {
     struct areg_client *client;
     pthread_mutex_lock(&handles->lock);
-    *generation = handles->generation;
-    if (handles->idle_count > 0)
-        client = handles->idle[--handles->idle_count];
-    else if (areg_clone(&client, handles->model) != AREG_OK)
+    loan->generation = handles->generation;
+    loan->hub_index = choose_hub(handles);
+    struct hub_handles *hub = &handles->hubs[loan->hub_index];
+    if (loan->hub_index > 0 && !hub->driver && !(hub->driver = driver_start(handles->model, loan->hub_index))) {
+        loan->hub_index = 0;
+        hub = handles->hubs;
+    }
+    if (hub->idle_count > 0)
+        client = hub->idle[--hub->idle_count];
+    else if (areg_clone_on_hub(&client, handles->model, loan->hub_index) != AREG_OK)
         client = NULL;
-    handles->unused_count = u64_min(handles->unused_count, handles->idle_count);
+    hub->unused_count = u64_min(hub->unused_count, hub->idle_count);
+    hub->load += client ? load_of(*loan) : 0;
     pthread_mutex_unlock(&handles->lock);
     return client;
 }
 
-void handles_give(struct handles *handles, struct areg_client *client, uint64_t generation)
+bool handles_enlarge(struct handles *handles, struct loan *loan)
 {
     pthread_mutex_lock(&handles->lock);
+    struct hub_handles *hub = &handles->hubs[loan->hub_index];
+    hub->load -= load_of(*loan);
+    const bool is_crowded = hub->load / FULL_LOAD > handles->hubs[choose_hub(handles)].load / FULL_LOAD;
+    loan->is_large = true;
+    hub->load += load_of(*loan);
+    pthread_mutex_unlock(&handles->lock);
+    return is_crowded;
+}
+
+void handles_give(struct handles *handles, struct areg_client *client, struct loan loan)
+{
+    if (!client)
+        return;
+    struct hub_handles *hub = &handles->hubs[loan.hub_index];
+    pthread_mutex_lock(&handles->lock);
+    hub->load -= load_of(loan);
     const bool has_room =
-        generation == handles->generation &&
-        array_grow((void **)&handles->idle, handles->idle_count, &handles->idle_room, sizeof(struct areg_client *));
+        loan.generation == handles->generation &&
+        array_grow((void **)&hub->idle, hub->idle_count, &hub->idle_room, sizeof(struct areg_client *));
     if (has_room)
-        handles->idle[handles->idle_count++] = client;
+        hub->idle[hub->idle_count++] = client;
     pthread_mutex_unlock(&handles->lock);
     if (!has_room)
         areg_close(client);
 }
 
+void handles_close(struct handles *handles, struct areg_client *client, struct loan loan)
+{
+    loan.generation--; /* The pool keeps no handle of a former generation. */
+    handles_give(handles, client, loan);
+}
+
+unsigned handles_hub_count(struct handles *handles)
+{
+    unsigned count = 1;
+    pthread_mutex_lock(&handles->lock);
+    for (unsigned i = 1; i < handles->hub_count; i++)
+        count += handles->hubs[i].driver != NULL;
+    pthread_mutex_unlock(&handles->lock);
+    return count;
+}
+
 void handles_fini(struct handles *handles)
 {
-    while (handles->idle_count > 0)
-        areg_close(handles->idle[--handles->idle_count]);
+    for (struct hub_handles *hub = handles->hubs; hub < handles->hubs + handles->hub_count; hub++) {
+        while (hub->idle_count > 0)
+            areg_close(hub->idle[--hub->idle_count]);
+        driver_stop(hub->driver);
+        free((void *)hub->idle);
+    }
     areg_close(handles->model);
-    free((void *)handles->idle);
 }

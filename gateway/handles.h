@@ -1,5 +1,8 @@
 /*
- * The pool of client handles that requests borrow. All share the process's connections to the hosts.
+ * The pool of client handles that requests borrow, on up to one hub for each core (areg.h).
+ *
+ * A hub is filled before the next one is used, so that small requests share packets. One large transfer fills a hub.
+ * The gateway's main thread drives hub 0 between requests. Each further hub has a thread for that while it is in use.
  */
 #ifndef GATEWAY_HANDLES_H
 #define GATEWAY_HANDLES_H
@@ -7,16 +10,32 @@
 #include <areg.h>
 
 #include <pthread.h>
+#include <stdatomic.h>
 
-/** A zeroed pool is empty, and lends nothing before handles_refresh(). */
-struct handles {
-    pthread_mutex_t lock;
-    struct areg_client *model; /* is only cloned */
+/** The handles of one hub. */
+struct hub_handles {
     struct areg_client **idle; /* a stack */
     size_t idle_count;
     size_t idle_room;
-    uint64_t generation; /* counts handles_replace() */
-    size_t unused_count; /* at its bottom, since the last refresh */
+    size_t unused_count;       /* at its bottom, since the last refresh */
+    unsigned load;             /* of the lent ones */
+    struct hub_driver *driver; /* NULL: there is none */
+};
+
+/** A zeroed pool is empty. It lends nothing before handles_refresh(), and `hub_count` must be set by then. */
+struct handles {
+    pthread_mutex_t lock;
+    struct areg_client *model; /* is only cloned */
+    uint64_t generation;       /* counts handles_replace() */
+    unsigned hub_count;
+    struct hub_handles hubs[AREG_HUB_COUNT_MAX];
+};
+
+/** What the pool must know of a handle that it has lent. */
+struct loan {
+    bool is_large; /* the borrower sets it before handles_take(): the handle is for a large transfer */
+    unsigned hub_index;
+    uint64_t generation;
 };
 
 /**
@@ -27,8 +46,14 @@ void handles_refresh(struct handles *handles, struct areg_client *current);
 /** The same, but close all other handles: the idle ones now, and the lent ones when they return. */
 void handles_replace(struct handles *handles, struct areg_client *current);
 /** NULL: out of memory. */
-struct areg_client *handles_take(struct handles *handles, uint64_t *generation);
-void handles_give(struct handles *handles, struct areg_client *client, uint64_t generation);
+struct areg_client *handles_take(struct handles *handles, struct loan *loan);
+/** The handle is for a large transfer after all. True: its hub has more of those than another one. */
+bool handles_enlarge(struct handles *handles, struct loan *loan);
+/* Both end the loan, and allow NULL. */
+void handles_give(struct handles *handles, struct areg_client *client, struct loan loan);
+void handles_close(struct handles *handles, struct areg_client *client, struct loan loan);
+/** The hubs that have handles now. */
+unsigned handles_hub_count(struct handles *handles);
 void handles_fini(struct handles *handles);
 
 #endif

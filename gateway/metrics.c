@@ -52,6 +52,7 @@ static void print_page(FILE *to, struct gateway *gateway)
         {"areg_s3_evictions_total", figures.evicted_count, "Idle or slow connections that were closed to make room."},
         {"areg_s3_waiting_requests", figures.waiting_count, "Requests that wait for memory."},
         {"areg_s3_reserved_bytes", figures.reserved_bytes, "Memory that requests have reserved."},
+        {"areg_s3_hubs", handles_hub_count(&gateway->handles), "Hubs in use. Each can keep one core busy."},
         {"areg_s3_spools", gateway->metrics.spool_count, "Transfers that use a temporary file."},
         {"areg_s3_expired_objects_total", gateway->metrics.expired_count, "Objects that lifecycle rules have deleted."},
         {"areg_s3_aborted_uploads_total", gateway->metrics.aborted_count, "Uploads that lifecycle rules have aborted."},

@@ -8,7 +8,8 @@
  * Conventions for all functions:
  *
  * Threads     Only one thread at a time may use a client handle. Open one handle for each thread: all
- *             handles of a process share its connections. Values may be read and freed on any thread.
+ *             handles of a process share its connections, unless it asks for more hubs (areg_clone_on_hub()).
+ *             Values may be read and freed on any thread.
  * Priority    With AREG_THROTTLE=on in the environment, the library slows large values down while they delay the small
  *             operations of the process, until one has used a quarter of its timeout. The default is off.
  * Time        Relative, in milliseconds. 0 means the default; see AREG_NO_WAIT and AREG_FOREVER.
@@ -214,6 +215,26 @@ AREG_API enum areg_error areg_use_pool(struct areg_client *client, const char *n
  * hosts that `client` has found, also if the seeds are gone. AREG_ENOMEM, AREG_EIO, and AREG_EINVAL in a forked child.
  */
 AREG_API enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client) AREG_MUST_USE;
+
+/*
+ * A hub is one connection to each host, which its handles share. Only one thread at a time works for a hub, so each hub
+ * uses at most one core. areg_open() takes hub 0, areg_clone() that of its model, and a handle never leaves its hub.
+ * Hubs are independent clients: their requests share no packets, and AREG_THROTTLE sees only one hub.
+ */
+#define AREG_HUB_COUNT_MAX 64u
+
+/** Like areg_clone(), on the hub with this index. AREG_EINVAL unless it is below AREG_HUB_COUNT_MAX. Since 0.4.0. */
+AREG_API enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client *client,
+                                           uint32_t hub_index) AREG_MUST_USE;
+/**
+ * Let one thread use several cores for objects, exports and imports. With a `hub_count` above 1, the handle starts up
+ * to that many threads, each on another hub, which move the pieces and values of 64 KiB and more. The threads run no
+ * callbacks, get no signals, and end in areg_close(). Clones begin with a count of 1. Since 0.4.0.
+ *
+ * Returns  AREG_EINVAL (not 1..AREG_HUB_COUNT_MAX, or inside a callback), AREG_EBUSY (operations or calls are under
+ * way).
+ */
+AREG_API enum areg_error areg_hubs_set(struct areg_client *client, uint32_t hub_count) AREG_MUST_USE;
 
 /**
  * Close the handle. Operations in progress are completed first, with AREG_ECANCELED or AREG_EMAYBE; their callbacks run

@@ -10,7 +10,9 @@ enum { REPEATED_BYTES_MAX = 1 << 20 };
 
 static bool begin_op(struct reads *reads, struct read *read, enum client_op_kind kind)
 {
-    const struct client_op op = {.kind = reads->only_stats ? CLIENT_STAT : kind, .key = key_copy_slice(&read->key)};
+    const struct client_op op = {.kind = reads->only_stats ? CLIENT_STAT : kind,
+                                 .key = key_copy_slice(&read->key),
+                                 .offload_bytes = !reads->only_stats && kind == CLIENT_GET ? read->value_bytes : 0};
     return access_begin(reads->backup, &read->access, op);
 }
 
@@ -139,6 +141,16 @@ static bool repeat(struct reads *reads)
     return !reads->backup->error;
 }
 
+/* The export takes the time of a rescue from its own engine, which has not seen the replies to an offloaded read. */
+static bool catch_up(struct backup *backup, const struct read *read, struct slice key)
+{
+    const int64_t shard = read->value_bytes >= OFFLOAD_BYTES_MIN ? backup_shard_of_key(backup, key) : -1;
+    struct config known;
+    if (shard >= 0 && backup_known_config(backup, (uint32_t)shard, &known) && known.index < read->access.config_index)
+        (void)backup_probe(backup, key); /* If the shard is down now, the next read of it says so. */
+    return !backup->error;
+}
+
 struct read *reads_first(struct reads *reads)
 {
     struct backup *backup = reads->backup;
@@ -154,7 +166,7 @@ struct read *reads_first(struct reads *reads)
     if (read->access.error == AREG_EUNAVAIL && read->try_count == 0 &&
         !(judge(backup, &read->access, key) && repeat(reads)))
         return NULL;
-    return judge(backup, &read->access, key) ? read : NULL;
+    return judge(backup, &read->access, key) && catch_up(backup, read, key) ? read : NULL;
 }
 
 void reads_drop_first(struct reads *reads)

@@ -56,6 +56,7 @@ static bool begin_write(struct writes *writes, struct write *write, const struct
     struct client_op op = {
         .kind = record->kind == EXPORT_PUT ? CLIENT_PUT : CLIENT_DEL,
         .key = record->key,
+        .offload_bytes = (uint32_t)record->value.bytes,
         .access = {.value = record->value,
                    .is_conditional = base != NULL,
                    .expected_tag = base ? *base : TAG_ZERO,

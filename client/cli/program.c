@@ -429,11 +429,15 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
         call->hint->values[HINT_POOL] = getenv("AREG_POOL");
     const enum exit_code outcome = error ? call_fail_error(call, error, "%s", why) : open_choice(call, &choice, client);
     cluster_choice_fini(&choice);
-    if (outcome)
+    if (outcome) {
         *code = outcome;
-    else if (call->program->check_words)
+        return false;
+    }
+    if (call->flags.hub_count > 1)
+        (void)!areg_hubs_set(*client, (uint32_t)call->flags.hub_count); /* A new handle has no reason to refuse. */
+    if (call->program->check_words)
         call->program->check_words(call, *client);
-    return outcome == EXIT_CODE_OK;
+    return true;
 }
 
 enum exit_code call_run_group(struct call *call, const struct program *group)

@@ -59,12 +59,20 @@ struct common_flags {
     const char *pool;
     uint64_t timeout_ms;
     bool is_timeout_given; /* else `timeout_ms` is the command's default */
+    uint64_t hub_count;    /* only commands with HUBS_FLAG() set it */
     bool json;
     bool quiet;
     bool verbose;
     bool version;
     bool help;
 };
+
+/** For commands that move large values. call_open() passes it to areg_hubs_set(). */
+#define HUBS_FLAG(call)                                                                                                \
+    {                                                                                                                  \
+        "hubs", 0, FLAG_COUNT, &(call)->flags.hub_count, "COUNT",                                                      \
+            "move large objects and values on up to COUNT cores (default: 1)", 1, AREG_HUB_COUNT_MAX                   \
+    }
 
 /** One run of one command. main() fills in the first three fields. */
 struct call {

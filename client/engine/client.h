@@ -217,6 +217,9 @@ struct client_visit {
     const struct map *map;     /* sealed, or NULL; its encoding is referenced while needed */
 };
 
+/* A driver offloads no smaller value: those are faster in the handle's own packets. */
+enum { OFFLOAD_BYTES_MIN = 64 << 10 };
+
 /** The members that are not for its kind stay zero. */
 struct client_op {
     enum client_op_kind kind;
@@ -234,6 +237,11 @@ struct client_op {
         is_of_object; /* LIST: with summaries, and with marks on the keys that need a read (core/register/key_page.h) */
     bool takes_any_pool; /* FIND_POOL */
     void *context;       /* the driver's own; comes back with the outcome */
+    /*
+     * GET, PUT: the value's size, if the driver may give the operation to another engine; else 0. It is then not in the
+     * order of the handle's writes, and cannot be canceled with port_cancel().
+     */
+    uint32_t offload_bytes;
     struct client_access access;
     struct client_list list;
     struct client_move move;

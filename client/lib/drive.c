@@ -5,6 +5,7 @@
 #include "client/lib/handle.h"
 
 #include "client/lib/calls.h"
+#include "client/lib/offload.h"
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/os/clock.h"
@@ -28,7 +29,7 @@ static size_t end_operations(struct areg_client *client)
 {
     size_t done_count = 0;
     __attribute__((cleanup(outcome_drop))) struct client_done done = {0};
-    while (done_count < INFLIGHT_MAX && client_next_done(client->engine, &done)) {
+    while (done_count < INFLIGHT_MAX && (client_next_done(client->engine, &done) || offload_next_done(client, &done))) {
         done_count++;
         blame_limits(client, &done);
         hub_note_latency(client, &done);

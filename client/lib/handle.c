@@ -5,6 +5,7 @@
 #include "client/lib/calls.h"
 #include "client/lib/encryption.h"
 #include "client/lib/moved.h"
+#include "client/lib/offload.h"
 #include "client/lib/value.h"
 #include "client/lib/where.h"
 #include "codec/codec.h"
@@ -37,36 +38,53 @@ static enum areg_error make_tickets(struct areg_client *client, uint32_t ticket_
     return AREG_OK;
 }
 
-/* An engine with the `seeds` of `where`; or, without it, with all that the engine of `model` has learnt. */
-static enum areg_error make_engine(struct areg_client *client, const struct where *where,
-                                   const struct areg_client *model)
+static enum areg_error teach_engine(struct client *engine, const struct where *where, struct areg_client *model)
 {
-    const char *seeds[HOST_COUNT_MAX];
-    for (unsigned i = 0; i < (where ? where->seed_count : 1); i++)
-        seeds[i] = where ? where->seeds[i] : client_peer_address(model->engine, 0);
-    struct client_options options = {
+    if (where) {
+        CHECK(client_use_pool(engine, where->pool[0] ? where->pool : NULL) == AREG_OK);
+        return client_add_moved(engine, &where->moved, clock_now_ns()) ? AREG_OK : AREG_ETOOBIG;
+    }
+    hub_lock(model);
+    const enum areg_error error = client_inherit(engine, model->engine);
+    hub_unlock(model);
+    return error;
+}
+
+/*
+ * An engine with the `seeds` of `where`; or, without it, with all that the engine of `model` has learnt. The model may
+ * be on another hub, so the engine enters its own hub only when it is complete.
+ */
+static enum areg_error make_engine(struct areg_client *client, const struct where *where, struct areg_client *model,
+                                   struct client **engine)
+{
+    char first_seed[ADDRESS_BYTES_MAX + 1];
+    const char *seeds[HOST_COUNT_MAX] = {first_seed};
+    for (unsigned i = 0; where && i < where->seed_count; i++)
+        seeds[i] = where->seeds[i];
+    if (!where) {
+        hub_lock(model);
+        snprintf(first_seed, sizeof first_seed, "%s", client_peer_address(model->engine, 0));
+        hub_unlock(model);
+    }
+    uint64_t random_seeds[2];
+    if (getrandom(random_seeds, sizeof random_seeds, 0) != sizeof random_seeds)
+        return AREG_EIO;
+    client->random.state = random_seeds[1];
+    hub_lock(client);
+    const struct client_options options = {
         .inflight_max = client->ticket_max,
         .seeds = seeds,
         .seed_count = where ? where->seed_count : 1,
         .number = client->seat.number,
         .generation = hub_generation(client),
+        .random_seed = random_seeds[0],
     };
-    uint64_t random_seeds[2];
-    if (getrandom(random_seeds, sizeof random_seeds, 0) != sizeof random_seeds)
-        return AREG_EIO;
-    options.random_seed = random_seeds[0];
-    client->random.state = random_seeds[1];
-    client->engine = client_create(&options, clock_now_ns());
-    if (!client->engine)
-        return AREG_ENOMEM;
-    client->port.driver = &handle_port_driver;
-    client->port.engine = client->engine;
-    client->port.is_secure = client->keyring != NULL;
-    memcpy(client->pool, where ? where->pool : model->pool, sizeof client->pool);
-    if (!where)
-        return client_inherit(client->engine, model->engine);
-    CHECK(client_use_pool(client->engine, client->pool[0] ? client->pool : NULL) == AREG_OK);
-    return client_add_moved(client->engine, &where->moved, clock_now_ns()) ? AREG_OK : AREG_ETOOBIG;
+    hub_unlock(client);
+    *engine = client_create(&options, clock_now_ns());
+    const enum areg_error error = *engine ? teach_engine(*engine, where, model) : AREG_ENOMEM;
+    if (error && *engine)
+        client_destroy(*engine);
+    return error;
 }
 
 enum areg_error handle_add_moved(struct areg_client *client, const struct moved *moved)
@@ -84,6 +102,7 @@ static void handle_destroy(struct areg_client *client)
 {
     caching_clear(client);
     calls_destroy(client);
+    offload_destroy(client);
     hub_leave(client, LINGER_MS);
     if (client->engine)
         client_destroy(client->engine);
@@ -107,9 +126,8 @@ static bool throttle_is(const char *setting)
 }
 
 /* Either `where` or `model` is NULL. */
-static enum areg_error handle_create(struct areg_client **client, const struct where *where,
-                                     const struct areg_client *model, const struct areg_options *options,
-                                     struct keyring *keyring)
+static enum areg_error handle_create(struct areg_client **client, const struct where *where, struct areg_client *model,
+                                     const struct areg_options *options, struct keyring *keyring, unsigned hub_index)
 {
     struct areg_client *made = calloc(1, sizeof *made);
     if (!made)
@@ -118,21 +136,24 @@ static enum areg_error handle_create(struct areg_client **client, const struct w
     made->timeout_ms = options->timeout_ms ? options->timeout_ms : timeout_ms ? timeout_ms : TIMEOUT_MS_DEFAULT;
     made->is_of_host = model ? model->is_of_host : where->is_of_host;
     made->may_throttle = throttle_is("on");
+    memcpy(made->pool, model ? model->pool : where->pool, sizeof made->pool);
+    struct client *engine = NULL;
     enum areg_error error = make_tickets(made, options->inflight_max ? options->inflight_max : INFLIGHT_DEFAULT);
     if (!error)
-        error = hub_join(made);
-    if (!error) {
-        hub_lock(made);
-        made->keyring = keyring_ref(!model && where->host_key_count ? hub_find_keyring(made, keyring) : keyring);
-        error = make_engine(made, where, model);
-        if (!error)
-            hub_post(made); /* begins to connect */
-        hub_unlock(made);
-    }
+        error = hub_join(made, hub_index);
+    if (!error)
+        error = make_engine(made, where, model, &engine);
     if (error) {
         handle_destroy(made);
         return error;
     }
+    hub_lock(made);
+    made->keyring = keyring_ref(!model && where->host_key_count ? hub_find_keyring(made, keyring) : keyring);
+    made->port.driver = &handle_port_driver;
+    made->port.engine = made->engine = engine;
+    made->port.is_secure = made->keyring != NULL;
+    hub_post(made); /* begins to connect */
+    hub_unlock(made);
     *client = made;
     return AREG_OK;
 }
@@ -217,7 +238,7 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     if (values_path)
         error = encryption_open(&encryption, values_path, why);
     if (!error)
-        error = handle_create(client, parsed, NULL, options, keyring);
+        error = handle_create(client, parsed, NULL, options, keyring, 0);
     if (error)
         encryption_close(encryption);
     else
@@ -249,6 +270,11 @@ enum areg_error areg_open_with_keys(struct areg_client **client, const char *whe
 
 enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client)
 {
+    return areg_clone_on_hub(copy, client, client ? hub_index_of(client) : 0);
+}
+
+enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client *client, uint32_t hub_index)
+{
     struct encryption *encryption = NULL;
     int cancel_state;
     *copy = NULL;
@@ -256,17 +282,43 @@ enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client
         return AREG_EINVAL;
     if (hub_is_inherited(client))
         return handle_may_block(client);
+    if (hub_index >= AREG_HUB_COUNT_MAX)
+        return handle_detail(client, AREG_EINVAL, "the index of a hub must be 0..63");
     const struct areg_options options = {.inflight_max = client->ticket_max};
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     enum areg_error error = client->encryption ? encryption_copy(&encryption, client->encryption) : AREG_OK;
     if (!error)
-        error = handle_create(copy, NULL, client, &options, client->keyring);
+        error = handle_create(copy, NULL, client, &options, client->keyring, hub_index);
     if (error)
         encryption_close(encryption);
     else
         (*copy)->encryption = encryption;
     pthread_setcancelstate(cancel_state, NULL);
     return error ? handle_detail(client, error, areg_strerror(error)) : AREG_OK;
+}
+
+static bool has_calls(const struct areg_client *client)
+{
+    return client->call_depth > 0 || (client->calls && client->calls->attached_count > 0);
+}
+
+static enum areg_error refuse_as_busy(struct areg_client *client)
+{
+    return handle_detail(client, AREG_EBUSY, "operations are under way; wait for them, or use another handle");
+}
+
+enum areg_error areg_hubs_set(struct areg_client *client, uint32_t hub_count)
+{
+    const enum areg_error error = client ? handle_may_block(client) : AREG_EINVAL;
+    if (error)
+        return error;
+    if (hub_count < 1 || hub_count > AREG_HUB_COUNT_MAX)
+        return handle_detail(client, AREG_EINVAL, "the number of hubs must be 1..64");
+    if (has_calls(client) || ticket_under_way(client) > 0)
+        return refuse_as_busy(client);
+    offload_stop(client);
+    client->hub_count = hub_count;
+    return handle_detail(client, AREG_OK, "");
 }
 
 enum areg_error areg_use_pool(struct areg_client *client, const char *name)
@@ -277,12 +329,12 @@ enum areg_error areg_use_pool(struct areg_client *client, const char *name)
     name = name && name[0] ? name : NULL;
     if (name && !name_is_valid(name, POOL_NAME_BYTES_MAX))
         return handle_detail(client, AREG_EINVAL, "the name of a pool must have " POOL_NAME_RULE);
-    const bool has_calls = client->call_depth > 0 || (client->calls && client->calls->attached_count > 0);
     hub_lock(client);
-    error = has_calls ? AREG_EBUSY : client_use_pool(client->engine, name);
+    error = has_calls(client) || offload_is_busy(client) ? AREG_EBUSY : client_use_pool(client->engine, name);
     hub_unlock(client);
     if (error)
-        return handle_detail(client, error, "operations are under way; wait for them, or use another handle");
+        return refuse_as_busy(client);
+    offload_stop(client); /* Its threads have the former pool. */
     snprintf(client->pool, sizeof client->pool, "%s", name ? name : "");
     client->new_pool = NULL;
     caching_clear(client);
@@ -304,7 +356,7 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
     where->seed_count = seed_count;
     for (unsigned i = 0; i < seed_count; i++)
         snprintf(where->seeds[i], sizeof where->seeds[i], "%s", seeds[i]);
-    const enum areg_error error = handle_create(client, where, NULL, &defaults, keyring);
+    const enum areg_error error = handle_create(client, where, NULL, &defaults, keyring, 0);
     free(where);
     return error;
 }
@@ -316,6 +368,7 @@ enum { TRAILING_LOOK_NS = 1000000 };
 static void end_operations(struct areg_client *client)
 {
     calls_close(client);
+    offload_stop(client);
     hub_lock(client);
     /* A trailing write has no outcome that could end a sleep. Other operations must not go on meanwhile. */
     for (const uint64_t until_ns = clock_now_ns() + UINT64_C(1000000) * LINGER_MS;

@@ -24,7 +24,8 @@ typedef void outcome_fn(struct areg_client *client, struct client_done *done, vo
 struct ticket {
     uint64_t id; /* public; 0: the ticket is free */
     uint64_t engine_id;
-    outcome_fn *outcome; /* an internal callback; NULL: call the application's `done` */
+    struct offloaded *offloaded; /* it runs on another hub, and has no `engine_id`; or NULL */
+    outcome_fn *outcome;         /* an internal callback; NULL: call the application's `done` */
     areg_done_fn *done;
     void *arg;
     struct slice key;      /* of a GET whose value is to be decrypted; counted */
@@ -54,6 +55,8 @@ enum { LINGER_MS = 1000 };
 
 struct calls;
 struct encryption;
+struct offload;
+struct offloaded;
 
 struct areg_client {
     struct client *engine;
@@ -64,6 +67,8 @@ struct areg_client {
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
     struct calls *calls;           /* NULL: it has not begun any */
+    struct offload *offload;       /* NULL: it has offloaded nothing yet */
+    unsigned hub_count;            /* of areg_hubs_set(); 0 counts as 1 */
     struct cache cache;
     struct random_source random;
     uint64_t lease_end_ns; /* for areg_lease_left_ms() */

@@ -8,14 +8,9 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
-
-/* Freed value buffers kept for reuse while handles exist: about what a program has in flight. */
-#define KEPT_BYTES_MAX (UINT32_C(64) << 20)
 
 /* How often a closing handle checks whether its values are sent, which another thread may do. */
 #define DRAIN_LOOK_NS UINT64_C(5000000)
@@ -23,190 +18,7 @@
 /* Threads that are woken together have this long to make their next requests, which then leave in one packet. */
 #define TOGETHER_NS UINT64_C(2000000)
 
-/* A payload dropped for lack of memory is retried about once a second. It is blamed for failures for this long. */
-#define LACKED_NS UINT64_C(5000000000)
-
-/* ---------------------------------------------------------------- one for each process */
-
-/*
- * An error-checking mutex: if a signal handler forks while its thread holds the lock, locking again fails instead of
- * deadlocking.
- */
-static pthread_mutex_t process_lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
-static struct hub *process_hub;
-static _Atomic uint64_t failed_allocation_ns; /* the last one since the hub was created; or 0 */
-
-static void init_lock(struct hub *hub)
-{
-    pthread_mutexattr_t checked;
-    pthread_mutexattr_init(&checked);
-    pthread_mutexattr_settype(&checked, PTHREAD_MUTEX_ERRORCHECK);
-    pthread_mutex_init(&hub->lock, &checked);
-    pthread_mutexattr_destroy(&checked);
-}
-
-/* Which locks before_fork() has taken: the process's, and the hub's. */
-static _Thread_local bool is_taken_for_fork[2];
-
-static void before_fork(void)
-{
-    /* If a signal handler forks in the middle of a call, this thread already holds the hub's lock. Then it takes no
-     * lock here: another thread may hold the process's lock and wait for the hub's, so both would wait for ever. */
-    const bool is_at_work = value_is_held();
-    is_taken_for_fork[0] = !is_at_work && pthread_mutex_lock(&process_lock) == 0;
-    is_taken_for_fork[1] = !is_at_work && process_hub && pthread_mutex_lock(&process_hub->lock) == 0;
-}
-
-static void after_fork(void)
-{
-    if (is_taken_for_fork[1])
-        pthread_mutex_unlock(&process_hub->lock);
-    if (is_taken_for_fork[0])
-        pthread_mutex_unlock(&process_lock);
-}
-
-/* The connections and the threads belong to the parent process. The child gets a new hub with its next handle. */
-static void begin_child(void)
-{
-    static const pthread_mutex_t unlocked = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
-    process_lock = unlocked;
-    if (process_hub) {
-        init_lock(process_hub);
-        process_hub->is_inherited = true;
-        process_hub->is_torn = !is_taken_for_fork[0] || !is_taken_for_fork[1];
-        dealers_forget(process_hub->dealers);
-    }
-    process_hub = NULL;
-}
-
-/* Not at the first handle: a fork that another thread has begun by then would skip the handlers. */
-__attribute__((constructor)) static void watch_forks(void)
-{
-    pthread_atfork(before_fork, after_fork, begin_child);
-}
-
-static enum areg_error hub_create(struct hub **hub)
-{
-    struct hub *made = calloc(1, sizeof *made);
-    const enum areg_error error = made ? dealers_create(&made->dealers) : AREG_ENOMEM;
-    if (error) {
-        free(made);
-        return error;
-    }
-    buffer_keep_freed(KEPT_BYTES_MAX);
-    atomic_store(&failed_allocation_ns, 0);
-    made->wake_ns = made->timer_ns = UINT64_MAX;
-    init_lock(made);
-    *hub = made;
-    return AREG_OK;
-}
-
-static void hub_destroy(struct hub *hub, uint32_t linger_ms)
-{
-    for (unsigned i = 0; i < DEALER_COUNT_MAX; i++)
-        link_destroy(hub->lines[i].link);
-    if (hub->is_inherited) {
-        dealers_free(hub->dealers);
-    } else {
-        dealers_destroy(hub->dealers, linger_ms);
-        pthread_mutex_destroy(&hub->lock);
-    }
-    free(hub);
-}
-
-static void init_seat(struct areg_client *client, struct hub *hub, uint32_t number)
-{
-    struct hub_seat *seat = &client->seat;
-    *seat = (struct hub_seat){
-        .hub = hub, .number = number, .wake_ns = UINT64_MAX, .alarm_ns = UINT64_MAX, .event_fd = -1, .watched_fd = -1};
-    memset(seat->peers, 0xFF, sizeof seat->peers);
-    pthread_condattr_t monotonic;
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&seat->woken, &monotonic);
-    pthread_condattr_destroy(&monotonic);
-}
-
-enum areg_error hub_join(struct areg_client *client)
-{
-    pthread_mutex_lock(&process_lock);
-    enum areg_error error = process_hub ? AREG_OK : hub_create(&process_hub);
-    struct hub *hub = process_hub;
-    uint32_t number = 0;
-    if (!error) {
-        pthread_mutex_lock(&hub->lock);
-        while (number <= CLIENT_NUMBER_MAX && hub->clients[number])
-            number++;
-        if (number > CLIENT_NUMBER_MAX) {
-            error = AREG_EBUSY;
-        } else {
-            hub->clients[number] = client;
-            hub->client_count++;
-            hub->number_end = number < hub->number_end ? hub->number_end : number + 1;
-            init_seat(client, hub, number);
-            client->port.asking_phase = hub->asking_phase;
-        }
-        pthread_mutex_unlock(&hub->lock);
-    }
-    pthread_mutex_unlock(&process_lock);
-    return error;
-}
-
-uint64_t hub_generation(const struct areg_client *client)
-{
-    return client->seat.hub->generation;
-}
-
-static void drain(struct areg_client *client, uint64_t until_ns);
-static void unlock(struct hub *hub);
-static void arm(struct hub *hub);
-
-/* Take the handle out of the hub. True: it was the last one. */
-static bool leave(struct areg_client *client)
-{
-    struct hub_seat *seat = &client->seat;
-    struct hub *hub = seat->hub;
-    value_hold();
-    pthread_mutex_lock(&process_lock);
-    pthread_mutex_lock(&hub->lock);
-    hub_flush(hub);                                /* so that no line refers to this handle any more */
-    const bool is_last = --hub->client_count == 0; /* then hub_destroy() sends what is queued, and closes all lines */
-    for (unsigned i = 0; i < seat->line_count && !is_last; i++)
-        if (seat->lines[i] != LINE_NONE)
-            hub_give_line(client, seat->lines[i]);
-    if (client->engine && client_generation(client->engine) > hub->generation)
-        hub->generation = client_generation(client->engine);
-    if (client->port.asking_phase > hub->asking_phase)
-        hub->asking_phase = client->port.asking_phase;
-    hub->clients[seat->number] = NULL;
-    hub->watcher_count -= seat->watched_fd >= 0;
-    if (is_last) {
-        process_hub = NULL;
-        buffer_keep_freed(0);
-    }
-    unlock(hub);
-    pthread_mutex_unlock(&process_lock);
-    value_release();
-    return is_last;
-}
-
-void hub_leave(struct areg_client *client, uint32_t linger_ms)
-{
-    struct hub_seat *seat = &client->seat;
-    struct hub *hub = seat->hub;
-    if (!hub)
-        return;
-    if (!hub->is_inherited) {
-        drain(client, clock_now_ns() + UINT64_C(1000000) * linger_ms);
-        pthread_cond_destroy(&seat->woken); /* in a child, this would wait for ever for a thread of the parent */
-    }
-    if (hub->is_inherited ? --hub->client_count == 0 : leave(client))
-        hub_destroy(hub, linger_ms);
-    if (seat->watched_fd >= 0)
-        close(seat->watched_fd);
-    if (seat->event_fd >= 0)
-        close(seat->event_fd);
-}
+/* ---------------------------------------------------------------- the lock */
 
 /* The driver may sleep in gather(). */
 static void note_awake(struct hub *hub)
@@ -261,11 +73,13 @@ static void wake_others(struct hub *hub)
     signal_woken(hub);
 }
 
-static void unlock(struct hub *hub)
+void hub_release(struct hub *hub)
 {
     wake_others(hub);
     pthread_mutex_unlock(&hub->lock);
 }
+
+static void arm(struct hub *hub);
 
 /* If not, the event loops must watch the sockets. */
 static bool is_driven(const struct hub *hub)
@@ -280,7 +94,7 @@ void hub_unlock(struct areg_client *client)
     /* An event loop may sleep in place of a driver. The calls of its own handle end with hub_rest(). */
     if (hub->watcher_count > 0 && client->seat.watched_fd < 0 && !is_driven(hub) && !hub->is_inherited)
         arm(hub);
-    unlock(hub);
+    hub_release(hub);
     value_release();
     pthread_setcancelstate(cancel_state, NULL);
 }
@@ -291,6 +105,11 @@ bool hub_is_inherited(const struct areg_client *client)
 }
 
 /* ---------------------------------------------------------------- waking */
+
+static bool has_outcomes(const struct areg_client *client)
+{
+    return client_has_done(client->engine) || client->seat.returned != NULL;
+}
 
 static void set_event(struct hub_seat *seat, bool is_set)
 {
@@ -303,7 +122,7 @@ static void set_event(struct hub_seat *seat, bool is_set)
     seat->is_event_set = is_set;
 }
 
-/* End the wait of a handle's thread, which wakes up at the next unlock(). */
+/* End the wait of a handle's thread, which wakes up at the next hub_release(). */
 static void rouse(struct hub *hub, struct areg_client *client)
 {
     struct areg_client **link = &hub->waiting;
@@ -325,6 +144,16 @@ static void wake(struct hub *hub, struct areg_client *client)
         dealers_poke(hub->dealers);
     else
         set_event(&client->seat, true);
+}
+
+void hub_return(struct areg_client *client, struct hub_item *item)
+{
+    struct hub *hub = client->seat.hub;
+    take_lock(hub);
+    item->next = client->seat.returned;
+    client->seat.returned = item;
+    wake(hub, client);
+    hub_release(hub);
 }
 
 bool hub_is_torn(const struct areg_client *client)
@@ -380,7 +209,7 @@ static void settle_touched(struct hub *hub)
             hub_post(client);
         client->seat.is_alarmed |=
             client->seat.wants_cluster && (client_is_ready(client->engine) || client_seeds_refuse(client->engine));
-        if (client_has_done(client->engine) || client->seat.is_curious || client->seat.is_alarmed)
+        if (has_outcomes(client) || client->seat.is_curious || client->seat.is_alarmed)
             wake(hub, client);
     }
 }
@@ -484,7 +313,7 @@ static void leave_waiting(struct sleep *sleep)
     wake_from_waiting(hub, sleep->client);
     if (!hub->driver)
         resign(hub);
-    unlock(hub);
+    hub_release(hub);
     value_release();
 }
 
@@ -523,7 +352,7 @@ static void gather(struct hub *hub)
     enum { YIELD_COUNT_MAX = 8 };
     const struct timespec until = timespec_at(clock_now_ns() + TOGETHER_NS);
     unsigned yield_count = 0;
-    unlock(hub);
+    hub_release(hub);
     do
         sched_yield();
     while (atomic_load(&hub->waking_count) > 0 && ++yield_count < YIELD_COUNT_MAX);
@@ -531,7 +360,7 @@ static void gather(struct hub *hub)
         pthread_mutex_lock(&hub->lock);
         for (int rc = 0; rc == 0 && atomic_load(&hub->waking_count) > 0;)
             rc = pthread_cond_timedwait(&hub->driver->seat.woken, &hub->lock, &until);
-        unlock(hub);
+        hub_release(hub);
     }
     sched_yield();
     pthread_mutex_lock(&hub->lock);
@@ -546,7 +375,7 @@ static void leave_driving(struct sleep *sleep)
     pthread_mutex_lock(&hub->lock);
     hub->is_asleep = false;
     resign(hub);
-    unlock(hub);
+    hub_release(hub);
     value_release();
 }
 
@@ -555,8 +384,9 @@ static void sleep_on_sockets(struct areg_client *client, struct dealers_news *ne
 {
     struct hub *hub = client->seat.hub;
     __attribute__((cleanup(leave_driving))) struct sleep sleep = {.client = client};
+    const int cancel_state = client->seat.cancel_state;
     pthread_mutex_unlock(&hub->lock);
-    pthread_setcancelstate(client->seat.cancel_state, NULL);
+    pthread_setcancelstate(cancel_state, NULL);
     dealers_sleep(hub->dealers, news, -1);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     sleep.is_over = true;
@@ -604,7 +434,7 @@ static void give_back(struct areg_client *client)
     struct hub *hub = client->seat.hub;
     if (hub->driver == client)
         resign(hub);
-    unlock(hub);
+    hub_release(hub);
     value_give_back();
     pthread_mutex_lock(&hub->lock);
 }
@@ -635,8 +465,7 @@ static bool has_unsent(const struct areg_client *client)
     return false;
 }
 
-/* A put ends when a quorum has its fragments. Before the handle is closed, send the other hosts theirs, too. */
-static void drain(struct areg_client *client, uint64_t until_ns)
+void hub_drain(struct areg_client *client, uint64_t until_ns)
 {
     struct hub *hub = client->seat.hub;
     hub_lock(client);
@@ -665,7 +494,7 @@ void hub_sleep(struct areg_client *client, uint64_t until_ns)
     if (hub->is_inherited)
         return;
     /* A curious thread waits for something else, and takes no outcomes. */
-    client->seat.has_news = (client_has_done(client->engine) || client->seat.is_alarmed) && !client->seat.is_curious;
+    client->seat.has_news = (has_outcomes(client) || client->seat.is_alarmed) && !client->seat.is_curious;
     while (!client->seat.has_news && !hub_is_interrupted(client) && clock_now_ns() < until_ns) {
         if (value_has_held()) {
             give_back(client); /* news may have come in the meantime */
@@ -684,26 +513,6 @@ void hub_sleep(struct areg_client *client, uint64_t until_ns)
 bool hub_is_starved(const struct areg_client *client)
 {
     return dealers_are_starved(client->seat.hub->dealers);
-}
-
-void hub_note_failed_allocation(void)
-{
-    atomic_store(&failed_allocation_ns, clock_now_ns());
-}
-
-bool hub_lacked_memory(const struct areg_client *client)
-{
-    const struct hub_seat *seat = &client->seat;
-    const uint64_t now_ns = clock_now_ns();
-    const uint64_t since_ns = now_ns > LACKED_NS ? now_ns - LACKED_NS : 0;
-    if (atomic_load(&failed_allocation_ns) > since_ns)
-        return true;
-    /* Programs that link the library statically do without allocations.c. */
-    for (unsigned i = 0; i < seat->line_count; i++)
-        if (seat->lines[i] != LINE_NONE && hub_line_is_up(client, seat->lines[i]) &&
-            link_lacked_memory(seat->hub->lines[seat->lines[i]].link, since_ns))
-            return true;
-    return false;
 }
 
 /* ---------------------------------------------------------------- areg_fd() */
@@ -743,5 +552,5 @@ void hub_rest(struct areg_client *client, bool has_more_to_do)
         arm(hub);
     }
     if (seat->watched_fd >= 0)
-        set_event(seat, has_more_to_do || seat->is_alarmed || client_has_done(client->engine));
+        set_event(seat, has_more_to_do || seat->is_alarmed || has_outcomes(client));
 }

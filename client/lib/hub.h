@@ -1,5 +1,5 @@
 /*
- * The connections of this process, which all of its handles share.
+ * Connections that handles share. A process has one hub, unless it asks for more.
  *
  * Each handle has an engine of its own. The hub sends the requests of all engines to the hosts, and gives each reply to
  * the engine that asked. It has no thread of its own: of the application's threads that wait for something, one is the
@@ -25,10 +25,15 @@ struct areg_client;
 struct client_done;
 struct hub;
 
+/** The first member of whatever hub_return() hands to a handle. */
+struct hub_item {
+    struct hub_item *next;
+};
+
 /** The hub's state for one handle. */
 struct hub_seat {
     struct hub *hub;
-    uint32_t number;    /* of the handle among those of the process */
+    uint32_t number;    /* of the handle among those of the hub */
     uint64_t wake_ns;   /* when its engine's next tick is due */
     uint64_t alarm_ns;  /* when its next call is due */
     bool wants_cluster; /* its calls are due when the engine has the cluster map, or has been refused */
@@ -39,6 +44,7 @@ struct hub_seat {
     bool is_waiting;    /* its thread sleeps until another one wakes it */
     bool is_drained;    /* it is being closed, and no longer waits for its lines to send */
     bool is_touched;    /* something has happened to its engine in this turn */
+    struct hub_item *returned; /* outcomes of offloaded operations, the last one first */
     struct areg_client *touched_next;
     struct areg_client *waiting_next;
     struct areg_client *woken_next;
@@ -58,8 +64,9 @@ struct hub_seat {
     uint64_t overhead_received;
 };
 
-/** Join the process's hub, creating it for the first handle. AREG_ENOMEM, AREG_EIO. */
-enum areg_error hub_join(struct areg_client *client) MUST_USE;
+/** Join a hub, creating it for the first handle. AREG_ENOMEM, AREG_EIO. */
+enum areg_error hub_join(struct areg_client *client, unsigned hub_index) MUST_USE;
+unsigned hub_index_of(const struct areg_client *client);
 /** The first generation for a new engine's operation ids (struct client_options). */
 uint64_t hub_generation(const struct areg_client *client);
 /**
@@ -82,6 +89,8 @@ bool hub_is_torn(const struct areg_client *client);
 /** End the handle's present hub_sleep(), or its next one. On any thread without the lock, and in a signal handler. */
 void hub_interrupt(struct areg_client *client);
 bool hub_is_interrupted(const struct areg_client *client);
+/** On a thread of the library, without any hub's lock: add an item to the seat's `returned`, and wake the handle. */
+void hub_return(struct areg_client *client, struct hub_item *item);
 /** Return and clear the interrupt flag. */
 bool hub_take_interrupt(struct areg_client *client);
 

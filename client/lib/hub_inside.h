@@ -1,10 +1,11 @@
 /*
  * The inside of a hub, shared by its own files only.
  *
- *   hub.c    which thread is the driver, and which are woken
- *   lines.c  what travels on the connections that handles share
+ *   hub.c        which thread is the driver, and which are woken
+ *   hub_table.c  the hubs of a process, and their handles
+ *   lines.c      what travels on the connections that handles share
  *
- * The caller of these functions holds the hub's lock.
+ * The caller of these functions holds the hub's lock, except for hub_drain().
  */
 #ifndef CLIENT_LIB_HUB_INSIDE_H
 #define CLIENT_LIB_HUB_INSIDE_H
@@ -33,6 +34,7 @@ struct line {
 
 struct hub {
     pthread_mutex_t lock;
+    unsigned index;
     bool is_inherited; /* it belongs to the parent process */
     bool is_torn;      /* forked in the middle of a call: memory may be inconsistent, and is never freed */
     struct dealers *dealers;
@@ -68,6 +70,10 @@ struct hub {
     struct line lines[DEALER_COUNT_MAX];
 };
 
+/** Wake the threads that have news, and release the lock. */
+void hub_release(struct hub *hub);
+/** A put ends when a quorum has its fragments. Before the handle is closed, send the other hosts theirs, too. */
+void hub_drain(struct areg_client *client, uint64_t until_ns);
 /** Send the requests that are due. */
 void hub_flush(struct hub *hub);
 /** Handle connection changes and received packets. Some may be left for the next turn. */

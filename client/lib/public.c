@@ -2,6 +2,7 @@
  * The small functions of areg.h: errors, tags, counters.
  */
 #include "client/lib/handle.h"
+#include "client/lib/offload.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,7 +107,7 @@ uint64_t areg_counter(const struct areg_client *client, enum areg_counter counte
     hub_lock(locked);
     const uint64_t count = counted(client, counter);
     hub_unlock(locked);
-    return count;
+    return count + offload_counter(client, counter);
 }
 
 const char *areg_counter_name(enum areg_counter counter)

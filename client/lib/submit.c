@@ -6,6 +6,7 @@
 #include "client/lib/caching.h"
 #include "client/lib/calls.h"
 #include "client/lib/encryption.h"
+#include "client/lib/offload.h"
 #include "client/lib/value.h"
 #include "codec/codec.h"
 #include "core/base/check.h"
@@ -29,35 +30,51 @@ struct ticket *ticket_find(struct areg_client *client, uint64_t id)
     return &client->tickets[number];
 }
 
-enum areg_error ticket_begin(struct areg_client *client, const struct client_op *op, const struct ticket *how,
-                             uint64_t *id)
+/* Fill in the first free ticket, and return its id. */
+static uint64_t take_ticket(struct areg_client *client, const struct ticket *how)
 {
-    if (client->first_free == TICKET_NONE)
-        return AREG_EBUSY;
     const uint32_t number = client->first_free;
     struct ticket *ticket = &client->tickets[number];
     CHECK(ticket->id == 0);
-    struct client_op with_context = *op;
-    with_context.context = ticket;
-    if (how->use && how->use->is_checking)
-        with_context.kind = CLIENT_STAT;
-    uint64_t engine_id;
-    hub_lock(client);
-    const uint64_t now_ns = clock_now_ns();
-    hub_note_deadline(client, now_ns, op->deadline_ns);
-    const enum areg_error error = client_submit(client->engine, now_ns, &with_context, &engine_id);
-    hub_unlock(client);
-    if (error)
-        return error;
     client->first_free = ticket->next;
     client->ticket_count++;
     const uint32_t generation = ticket->generation + 1;
     *ticket = *how;
     ticket->generation = generation ? generation : 1;
     ticket->id = (uint64_t)ticket->generation << TICKET_NUMBER_BITS | number;
-    ticket->engine_id = engine_id;
-    *id = ticket->id;
-    return AREG_OK;
+    return ticket->id;
+}
+
+enum areg_error ticket_begin(struct areg_client *client, const struct client_op *op, const struct ticket *how,
+                             uint64_t *id)
+{
+    if (client->first_free == TICKET_NONE)
+        return AREG_EBUSY;
+    struct client_op with_context = *op;
+    with_context.context = &client->tickets[client->first_free];
+    if (how->use && how->use->is_checking)
+        with_context.kind = CLIENT_STAT;
+    struct ticket begun = *how;
+    hub_lock(client);
+    const uint64_t now_ns = clock_now_ns();
+    hub_note_deadline(client, now_ns, op->deadline_ns);
+    const enum areg_error error = client_submit(client->engine, now_ns, &with_context, &begun.engine_id);
+    hub_unlock(client);
+    if (!error)
+        *id = take_ticket(client, &begun);
+    return error;
+}
+
+/* False: the handle's own engine must run the operation. */
+static bool begin_offloaded(struct areg_client *client, struct client_op op, struct ticket how, uint64_t *id)
+{
+    if (client->first_free == TICKET_NONE || how.use || !how.is_as_stored)
+        return false;
+    op.context = &client->tickets[client->first_free];
+    how.offloaded = offload_begin(client, &op);
+    if (how.offloaded)
+        *id = take_ticket(client, &how);
+    return how.offloaded != NULL;
 }
 
 static void release_ticket(struct areg_client *client, struct ticket *ticket)
@@ -321,7 +338,9 @@ enum areg_error ticket_try_register(struct areg_client *client, struct client_op
         op.kind = CLIENT_GET;
     how.use = caching_begin(client, &op, &how);
     enum areg_error error;
-    if (op.kind == CLIENT_PUT)
+    if (op.offload_bytes > 0 && begin_offloaded(client, op, how, id))
+        error = AREG_OK;
+    else if (op.kind == CLIENT_PUT)
         error = begin_put(client, op, &how, id);
     else if (op.kind == CLIENT_GET && client->encryption && !how.is_as_stored)
         error = begin_decrypting_get(client, &op, how, id);
@@ -373,6 +392,10 @@ static enum areg_error cancel(struct areg_client *client, const struct ticket *t
 {
     if (ticket->use)
         ticket->use->is_canceled = true;
+    if (ticket->offloaded) {
+        offload_cancel(ticket->offloaded);
+        return AREG_OK;
+    }
     hub_lock(client);
     const enum areg_error error = client_cancel(client->engine, clock_now_ns(), ticket->engine_id);
     hub_rest(client, true);
@@ -390,7 +413,7 @@ void ticket_cancel(struct areg_client *client, uint64_t id)
 void ticket_ignore_holds(struct areg_client *client, uint64_t id)
 {
     const struct ticket *ticket = ticket_find(client, id);
-    if (!ticket || ticket->is_kept)
+    if (!ticket || ticket->is_kept || ticket->offloaded)
         return;
     hub_lock(client);
     client_ignore_holds(client->engine, ticket->engine_id);

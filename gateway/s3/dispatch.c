@@ -18,8 +18,7 @@ static enum s3_error take_handle(struct request *request, uint64_t work_bytes)
     const bool has_memory = request->transfer.object_bytes > 0 || connection_holds(request->connection, SHARE_STREAM);
     if (!has_memory && request_await_memory(request, (struct reservation){SHARE_WORK, work_bytes}))
         return S3_NO_MEMORY;
-    request->client =
-        request->client ? request->client : handles_take(&request->gateway->handles, &request->generation);
+    request->client = request->client ? request->client : handles_take(&request->gateway->handles, &request->loan);
     return request->client ? S3_OK : S3_NO_MEMORY;
 }
 
@@ -39,9 +38,9 @@ void dispatch_release(struct request *request)
     source_close(request);
     writer_close(request);
     if (request->error == S3_UNAVAILABLE) /* All hosts that this handle has found may have been replaced. */
-        areg_close(request->client);
-    else if (request->client)
-        handles_give(&request->gateway->handles, request->client, request->generation);
+        handles_close(&request->gateway->handles, request->client, request->loan);
+    else
+        handles_give(&request->gateway->handles, request->client, request->loan);
     request->client = NULL;
     draft_close(&request->body);
     transfer_close(request);
@@ -77,10 +76,12 @@ static enum s3_error check_head(struct request *request)
 static enum s3_error expect_body(struct request *request)
 {
     const uint64_t bytes = request->payload.bytes;
+    const bool is_stream = request->operation->body >= BODY_DATA && bytes > SMALL_BYTES_MAX;
+    request->loan.is_large = request->client ? request->loan.is_large : is_stream;
     const enum s3_error error = attach(request);
     if (error)
         return error;
-    if (request->operation->body >= BODY_DATA && bytes > SMALL_BYTES_MAX) {
+    if (is_stream) {
         request->transfer.object_bytes = bytes;
         return writer_open(request, request->post ? LENGTH_UNKNOWN : bytes);
     }
@@ -197,14 +198,16 @@ enum s3_error dispatch_run(struct request *request)
     const uint64_t deadline_ns = clock_now_ns() + WAIT_NS_MAX;
     enum s3_error error = check_body(request);
     error = error ? error : run_once(request);
-    while (request->lacked.bytes > 0) {
+    while (request->lacked.bytes > 0 || request->wants_other_hub) {
         const struct reservation wanted = request->lacked;
         request->lacked.bytes = 0;
+        request->wants_other_hub = false;
         dispatch_release(request);
         draft_close(&request->reply.body);
-        if (wanted.share != SHARE_WORK)
+        if (wanted.bytes > 0 && wanted.share != SHARE_WORK)
             connection_release(request->connection, SHARE_BUFFER);
-        error = connection_reserve(request->connection, wanted, deadline_ns) ? run_once(request) : S3_NO_MEMORY;
+        const bool has_memory = wanted.bytes == 0 || connection_reserve(request->connection, wanted, deadline_ns);
+        error = has_memory ? run_once(request) : S3_NO_MEMORY;
     }
     const bool is_large = request->transfer.object_bytes > 0 || connection_holds(request->connection, SHARE_STREAM);
     if (!error && !(request->reply.produce && is_large))

@@ -239,14 +239,14 @@ static bool run_pass(struct gateway *gateway)
     if (!pass)
         return false;
     pass->gateway = pass->lister.gateway = pass->worker.gateway = gateway;
-    pass->lister.client = handles_take(&gateway->handles, &pass->lister.generation);
-    pass->worker.client = handles_take(&gateway->handles, &pass->worker.generation);
+    pass->lister.client = handles_take(&gateway->handles, &pass->lister.loan);
+    pass->worker.client = handles_take(&gateway->handles, &pass->worker.loan);
     pass->has_failed = !pass->lister.client || !pass->worker.client;
     if (!pass->has_failed)
         apply_all(pass);
     const bool is_complete = !pass->has_failed;
-    areg_close(pass->lister.client);
-    areg_close(pass->worker.client);
+    handles_close(&gateway->handles, pass->lister.client, pass->lister.loan);
+    handles_close(&gateway->handles, pass->worker.client, pass->worker.loan);
     bucket_fini(&pass->lister.bucket);
     bucket_fini(&pass->worker.bucket);
     free(pass);

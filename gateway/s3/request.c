@@ -82,6 +82,15 @@ enum s3_error request_reserve(struct request *request, struct reservation wanted
     return S3_OK;
 }
 
+enum s3_error request_choose_hub(struct request *request, uint64_t bytes)
+{
+    if (bytes <= SMALL_BYTES_MAX || request->loan.is_large)
+        return S3_OK;
+    const bool is_crowded = handles_enlarge(&request->gateway->handles, &request->loan);
+    request->wants_other_hub = is_crowded && bytes >= PIECE_BYTES;
+    return request->wants_other_hub ? S3_NO_MEMORY : S3_OK;
+}
+
 enum s3_error request_await_memory(struct request *request, struct reservation wanted)
 {
     return connection_reserve(request->connection, wanted, clock_now_ns() + WAIT_NS_MAX) ? S3_OK : S3_NO_MEMORY;

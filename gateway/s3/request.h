@@ -97,7 +97,8 @@ struct request {
     struct areg_object_info committed; /* only the id, size and time of that object */
 
     struct areg_client *client;
-    uint64_t generation;       /* of the handles, when it took that one */
+    struct loan loan;          /* of that handle */
+    bool wants_other_hub;      /* see request_choose_hub() */
     struct reservation lacked; /* see request_reserve() */
     struct writer writer;
     struct source source;
@@ -125,6 +126,11 @@ enum s3_error request_back_off(struct request *request, uint64_t *since_ns);
  * error, and is run again with the memory. So call it before any write.
  */
 enum s3_error request_reserve(struct request *request, struct reservation wanted);
+/**
+ * The request turns out to move this many bytes. If they are many, and its hub is much busier than another, this fails
+ * like request_reserve(), and the request is run again on that hub.
+ */
+enum s3_error request_choose_hub(struct request *request, uint64_t bytes);
 /** Wait for memory. It must hold none except SHARE_BUFFER. */
 enum s3_error request_await_memory(struct request *request, struct reservation wanted);
 

@@ -3,6 +3,7 @@
 #include "core/cluster/address.h"
 #include "core/os/descriptor.h"
 #include "core/os/fork_guard.h"
+#include "core/os/thread.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -10,7 +11,6 @@
 #include <netdb.h>
 #include <pthread.h>
 #include <resolv.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -119,21 +119,15 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* Block all signals in the new thread, so that they go to the application's threads. */
 static int start_thread(struct lookup *lookup)
 {
     pthread_t thread;
     pthread_attr_t attributes;
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     if (stack_bytes > 0)
         pthread_attr_setstacksize(&attributes, stack_bytes);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int rc = pthread_create(&thread, &attributes, run, lookup);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    const int rc = thread_start(&thread, &attributes, run, lookup);
     pthread_attr_destroy(&attributes);
     return rc;
 }

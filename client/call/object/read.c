@@ -176,8 +176,10 @@ static bool submit_due(struct machine *machine)
             first = get;
     if (!first)
         return false;
-    const struct client_op op = {
-        .kind = CLIENT_GET, .key = key_of(object, first, object->id), .access.expected_bytes = first->bytes};
+    const struct client_op op = {.kind = CLIENT_GET,
+                                 .key = key_of(object, first, object->id),
+                                 .offload_bytes = first->bytes,
+                                 .access.expected_bytes = first->bytes};
     object_submit(machine, op, take_event);
     machine->step.slot = (unsigned)(first - reader->gets);
     machine->submitted = after_submit;

@@ -199,8 +199,10 @@ static bool submit_due(struct machine *machine)
         const struct piece_put *put = &writer->puts[i];
         if (put->state != PUT_DUE)
             continue;
-        const struct client_op op = {
-            .kind = CLIENT_PUT, .key = object_key(put->place, &machine->object->key), .access.value = put->stored};
+        const struct client_op op = {.kind = CLIENT_PUT,
+                                     .key = object_key(put->place, &machine->object->key),
+                                     .offload_bytes = (uint32_t)put->stored.bytes,
+                                     .access.value = put->stored};
         object_submit(machine, op, take_event);
         machine->step.slot = i;
         machine->submitted = after_submit;

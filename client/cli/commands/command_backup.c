@@ -376,6 +376,7 @@ static enum exit_code run_backup(struct call *call)
         {"may-shrink", 0, FLAG_TEXTS, &exempt, "POOL", "accept any loss in this pool; up to 32 times", 0,
          FLAG_TEXT_ROOM},
         {"metrics", 0, FLAG_TEXT, &job.metrics_path, "FILE", "write the outcome there, for Prometheus", 0, 0},
+        HUBS_FLAG(call),
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))

@@ -69,6 +69,7 @@ static enum exit_code run_export(struct call *call)
         {"since", 0, FLAG_TEXT, &since, "FILE", "export only what differs from this earlier export", 0, 0},
         {"consistent", 0, FLAG_SWITCH, &is_consistent, NULL, "export each transactional pool as of one instant", 0, 0},
         {"partial", 0, FLAG_SWITCH, &is_partial, NULL, "go on without a quorum or an instant, and exit with 12", 0, 0},
+        HUBS_FLAG(call),
         {0}};
     enum exit_code code;
     struct areg_client *client;

@@ -66,6 +66,7 @@ static enum exit_code run_get(struct call *call)
         {"range", 0, FLAG_TEXT, &own.range, "A-B", "only an object's bytes A to B; A-: from A on; -N: the last N", 0,
          0},
         {"base", 0, FLAG_TEXT, &own.base, "ID", "refuse (exit code 5) an object that has another id", 0, 0},
+        HUBS_FLAG(call),
         BATCH_FLAGS(&many, "read keys from stdin, one a line"),
         {0}};
     enum exit_code code;

@@ -478,6 +478,7 @@ static enum exit_code run_import(struct call *call)
          "write only registers that have no value, or a lost one", 0, 0},
         {"force", 0, FLAG_SWITCH, &is_forced, NULL,
          "ignore earlier imports: allow any order, and begin at the file's beginning", 0, 0},
+        HUBS_FLAG(call),
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))

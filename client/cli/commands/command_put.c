@@ -168,6 +168,7 @@ static enum exit_code run_put(struct call *call)
         OBJECT_SIZE_FLAG(&own),
         OBJECT_METADATA_FLAG(&own),
         OBJECT_LABEL_FLAG(&own),
+        HUBS_FLAG(call),
         BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
         {0}};
     enum exit_code code;

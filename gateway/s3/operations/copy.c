@@ -182,9 +182,11 @@ static enum s3_error begin_data(struct request *request)
     if (request->copy.mode == COPY_SAMPLES)
         sample_at(source, request->gateway->is_encrypted ? 0 : bytes);
     enum s3_error error = S3_OK;
-    if (source->info->bytes > SMALL_BYTES_MAX && source->left.first < source->left.end)
+    if (source->info->bytes > SMALL_BYTES_MAX && source->left.first < source->left.end) {
+        handles_enlarge(&request->gateway->handles, &request->loan);
         error = request_reserve(
             request, (struct reservation){SHARE_STREAM, transfer_bytes(source->info->bytes) + transfer_bytes(bytes)});
+    }
     if (!error && is_part(request) && is_to_itself(request))
         error = write_note(request);
     if (error)

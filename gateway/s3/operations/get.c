@@ -123,7 +123,9 @@ static enum s3_error send_bytes(struct request *request)
 {
     struct reply *reply = &request->reply;
     const uint64_t object_bytes = request->source.info->bytes;
-    enum s3_error error = S3_OK;
+    enum s3_error error = request_choose_hub(request, reply->bytes);
+    if (error)
+        return error;
     if (reply->bytes > SMALL_BYTES_MAX) {
         const size_t part_count = request->source.info->part_count;
         if (part_count > COVERED_PART_COUNT)

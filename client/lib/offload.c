@@ -1,0 +1,237 @@
+#include "client/lib/offload.h"
+
+#include "core/base/check.h"
+#include "core/base/time_units.h"
+#include "core/os/clock.h"
+#include "core/os/thread.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* An operation goes from a worker's `inbox` to its `running`, and then to the handle's seat. */
+struct offloaded {
+    struct hub_item item; /* first; links it in each of these lists */
+    struct worker *worker;
+    atomic_bool is_canceled;
+    uint64_t ticket_id; /* of the worker's handle */
+    struct client_op op;
+    struct client_done done;
+    uint8_t key[];
+};
+
+struct worker {
+    struct areg_client *owner;
+    struct areg_client *client; /* the thread's; NULL: it is not running */
+    pthread_t thread;
+    unsigned load;        /* operations whose outcomes the owner has not delivered */
+    pthread_mutex_t lock; /* for `inbox`; and `client` lives while `is_stopping` is set under it */
+    struct hub_item *inbox;
+    atomic_bool is_stopping;
+    struct hub_item *running;          /* the thread's */
+    uint64_t counters[AREG_COUNT_END]; /* of `client`, when the thread has closed it */
+};
+
+struct offload {
+    unsigned load;
+    uint64_t counters[AREG_COUNT_END]; /* of workers that have ended */
+    struct worker workers[AREG_HUB_COUNT_MAX];
+};
+
+/* ---------------------------------------------------------------- a worker's thread */
+
+static void give_back(struct offloaded *offloaded)
+{
+    struct hub_item **link = &offloaded->worker->running;
+    while (*link != &offloaded->item)
+        link = &(*link)->next;
+    *link = offloaded->item.next;
+    offloaded->done.id = 0;
+    offloaded->done.context = offloaded->op.context;
+    hub_return(offloaded->worker->owner, &offloaded->item);
+}
+
+static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)
+{
+    (void)client;
+    struct offloaded *offloaded = arg;
+    offloaded->done = *done;
+    *done = (struct client_done){0};
+    give_back(offloaded);
+}
+
+static void submit(struct worker *worker, struct offloaded *offloaded)
+{
+    const struct ticket how = {.outcome = take_outcome, .arg = offloaded, .is_as_stored = true};
+    const char *detail = "";
+    offloaded->item.next = worker->running;
+    worker->running = &offloaded->item;
+    const enum areg_error error =
+        offloaded->is_canceled || worker->is_stopping
+            ? AREG_ECANCELED
+            : ticket_try_register(worker->client, offloaded->op, how, &offloaded->ticket_id, &detail);
+    slice_unref(&offloaded->op.access.value);
+    if (!error)
+        return;
+    offloaded->done = (struct client_done){.kind = offloaded->op.kind, .error = error};
+    snprintf(offloaded->done.detail, sizeof offloaded->done.detail, "%s", detail);
+    give_back(offloaded);
+}
+
+static void take_inbox(struct worker *worker)
+{
+    pthread_mutex_lock(&worker->lock);
+    struct hub_item *item = worker->inbox;
+    worker->inbox = NULL;
+    pthread_mutex_unlock(&worker->lock);
+    for (struct hub_item *next; item; item = next) {
+        next = item->next;
+        submit(worker, (struct offloaded *)item);
+    }
+}
+
+/* It also drives its hub between operations, so that slow hosts get their fragments. */
+static void *run(void *arg)
+{
+    struct worker *worker = arg;
+    for (bool is_last = false; !is_last || worker->running;) {
+        hub_take_interrupt(worker->client);
+        is_last = worker->is_stopping;
+        take_inbox(worker);
+        for (struct hub_item *item = worker->running; item; item = item->next)
+            if (((struct offloaded *)item)->is_canceled || is_last)
+                ticket_cancel(worker->client, ((struct offloaded *)item)->ticket_id);
+        handle_run(worker->client, is_last ? 1 : clock_now_ns() + 3600 * SECOND);
+    }
+    for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
+        worker->counters[counter] = areg_counter(worker->client, counter);
+    areg_close(worker->client);
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- the handle's thread */
+
+static bool start(struct areg_client *client, struct worker *worker)
+{
+    const unsigned number = (unsigned)(worker - client->offload->workers);
+    const unsigned hub_index = (hub_index_of(client) + 1 + number) % AREG_HUB_COUNT_MAX;
+    *worker = (struct worker){.owner = client, .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (areg_clone_on_hub(&worker->client, client, hub_index) != AREG_OK)
+        return false;
+    if (thread_start(&worker->thread, NULL, run, worker) == 0) {
+        pthread_setname_np(worker->thread, "areg hub");
+        return true;
+    }
+    areg_close(worker->client);
+    worker->client = NULL;
+    return false;
+}
+
+/* A further worker starts only when all others are busy. */
+static struct worker *choose_worker(struct areg_client *client)
+{
+    struct worker *idlest = NULL;
+    for (struct worker *worker = client->offload->workers;
+         worker < client->offload->workers + client->hub_count && !(idlest && idlest->load == 0); worker++) {
+        if (!worker->client && !start(client, worker))
+            break;
+        if (!idlest || worker->load < idlest->load)
+            idlest = worker;
+    }
+    return idlest;
+}
+
+struct offloaded *offload_begin(struct areg_client *client, const struct client_op *op)
+{
+    const struct slice value = op->access.value;
+    if (client->hub_count < 2 || op->offload_bytes < OFFLOAD_BYTES_MIN || client->is_closing ||
+        (value.bytes > 0 && !value.owner))
+        return NULL;
+    CHECK(op->access.summary.bytes == 0 && op->access.hold.id == 0 && !op->access.may_trail);
+    if (!client->offload)
+        client->offload = calloc(1, sizeof *client->offload);
+    struct worker *worker = client->offload ? choose_worker(client) : NULL;
+    struct offloaded *offloaded = worker ? calloc(1, sizeof *offloaded + op->key.bytes) : NULL;
+    if (!offloaded)
+        return NULL;
+    offloaded->worker = worker;
+    offloaded->op = *op;
+    offloaded->op.key = slice_borrow(memcpy(offloaded->key, op->key.at, op->key.bytes), op->key.bytes);
+    offloaded->op.access.value = slice_ref(value);
+    worker->load++;
+    client->offload->load++;
+    pthread_mutex_lock(&worker->lock);
+    struct hub_item **link = &worker->inbox;
+    while (*link)
+        link = &(*link)->next;
+    *link = &offloaded->item;
+    pthread_mutex_unlock(&worker->lock);
+    hub_interrupt(worker->client);
+    return offloaded;
+}
+
+void offload_cancel(struct offloaded *offloaded)
+{
+    offloaded->is_canceled = true;
+    areg_interrupt(offloaded->worker->client);
+}
+
+bool offload_next_done(struct areg_client *client, struct client_done *done)
+{
+    struct offloaded *offloaded = (struct offloaded *)client->seat.returned;
+    if (!offloaded || hub_is_inherited(client))
+        return false;
+    client->seat.returned = offloaded->item.next;
+    offloaded->worker->load--;
+    client->offload->load--;
+    *done = offloaded->done;
+    ((struct ticket *)done->context)->offloaded = NULL;
+    free(offloaded);
+    return true;
+}
+
+bool offload_is_busy(const struct areg_client *client)
+{
+    return client->offload && client->offload->load > 0;
+}
+
+uint64_t offload_counter(const struct areg_client *client, enum areg_counter counter)
+{
+    if (!client->offload || counter >= AREG_COUNT_END)
+        return 0;
+    uint64_t count = client->offload->counters[counter];
+    for (unsigned i = 0; i < AREG_HUB_COUNT_MAX && client->offload->workers[i].client; i++)
+        count += areg_counter(client->offload->workers[i].client, counter);
+    return count;
+}
+
+/* All workers close their handles at the same time, since each may wait a second for slow hosts. */
+void offload_stop(struct areg_client *client)
+{
+    struct offload *offload = client->offload;
+    unsigned count = 0;
+    for (; offload && count < AREG_HUB_COUNT_MAX && offload->workers[count].client; count++) {
+        struct worker *worker = &offload->workers[count];
+        pthread_mutex_lock(&worker->lock);
+        worker->is_stopping = true;
+        hub_interrupt(worker->client);
+        pthread_mutex_unlock(&worker->lock);
+    }
+    int cancel_state;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    for (unsigned i = 0; i < count; i++) {
+        CHECK(pthread_join(offload->workers[i].thread, NULL) == 0);
+        offload->workers[i].client = NULL;
+        for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
+            offload->counters[counter] += offload->workers[i].counters[counter];
+    }
+    pthread_setcancelstate(cancel_state, NULL);
+}
+
+/* In a forked child, the workers' lists may be inconsistent, so their memory is never freed. */
+void offload_destroy(struct areg_client *client)
+{
+    if (client->offload && !client->offload->workers[0].client)
+        free(client->offload);
+    client->offload = NULL;
+}
