@@ -230,18 +230,17 @@ static void hear(struct task *task, struct slice descriptor)
  * If no other member serves the configuration, all may be old copies of directories that have served it. Together they
  * would pass for an empty quorum. Returns whether the host is to join.
  */
-static bool join_if_missed(struct task *task, const struct client_done *done)
+static bool join_if_missed(struct task *task, const struct client_done *done, struct slice descriptor)
 {
-    const struct slice descriptor = done->pending.bytes > 0 ? done->pending : done->current;
     const struct registration *self = &task->host->self;
-    struct config last;
-    const int own = config_decode(descriptor, &last) == AREG_OK ? config_member_index(&last, &self->host) : -1;
-    if (own < 0 || last.members[own].incarnation != self->incarnation ||
-        has_joined(((struct config_poll *)task)->configs, last.id) ||
+    struct config config;
+    const int own = config_decode(descriptor, &config) == AREG_OK ? config_member_index(&config, &self->host) : -1;
+    if (own < 0 || config.members[own].incarnation != self->incarnation ||
+        has_joined(((struct config_poll *)task)->configs, config.id) ||
         (done->members.bits == 0 && !PLANTED(PLANT_JOINS_LATE_ALONE)))
         return false;
     const struct request note = {
-        .kind = MESSAGE_JOIN_LATE, .shard = last.shard, .config = last.id, .descriptor = descriptor};
+        .kind = MESSAGE_JOIN_LATE, .shard = config.shard, .config = config.id, .descriptor = descriptor};
     return task_note(task, &note);
 }
 
@@ -259,9 +258,13 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         entry++;
     ((struct shard_poll *)entry->slot)->id = 0;
     place_list_give(&((struct config_poll *)task)->running, entry->shard);
-    /* A configuration may lack a quorum until this host has joined it. */
-    if (join_if_missed(task, done) || done->error == AREG_OK)
+    /*
+     * A configuration may lack a quorum until this host has joined it, also for the transfer to a pending one. A look
+     * finds a pending one only after a deciding quorum of the current one has answered.
+     */
+    if (join_if_missed(task, done, done->current) || done->error == AREG_OK)
         hear(task, done->current);
+    join_if_missed(task, done, done->pending);
 }
 
 static void check(const struct task *task)
