@@ -151,6 +151,51 @@ static void a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_with
     calm_fini(&calm);
 }
 
+/* ---------------------------------------------------------------- a distant client */
+
+#define DISTANT_NS (50 * MS)
+
+/* A round trip takes from 100 to 150 ms. */
+static void begin_distant(struct calm *calm, enum sim_pool pool)
+{
+    begin(calm, (struct calm_options){
+                    .pool = pool, .has_links = true, .delay_min_ns = DISTANT_NS, .delay_max_ns = DISTANT_NS * 3 / 2});
+    calm->sim->weather.reorders = false;
+    put_many(calm, KEY_COUNT);
+}
+
+static void a_distant_client_waits_for_a_host_that_is_a_round_trip_late(void **state)
+{
+    (void)state;
+    for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
+        struct calm calm;
+        begin_distant(&calm, pool);
+        const uint64_t usual_ns = median_of_two_round_puts(&calm);
+        slow_down(&calm, 0);
+        assert_in_range(median_of_two_round_puts(&calm), 0, usual_ns * 3 / 2);
+        assert_int_equal(calm.report.handoff_count, 0);
+        calm_fini(&calm);
+    }
+}
+
+static void a_distant_client_does_without_a_host_that_is_seconds_late_until_it_recovers(void **state)
+{
+    (void)state;
+    for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
+        struct calm calm;
+        begin_distant(&calm, pool);
+        const uint64_t usual_ns = median_of_two_round_puts(&calm);
+        set_disk(&calm, 0, 2 * SECOND);
+        put_many(&calm, LEARNING_PUT_COUNT);
+        assert_in_range(median_of_two_round_puts(&calm), 0, usual_ns * 3 / 2);
+        set_disk(&calm, 0, USUAL_NS);
+        calm_idle(&calm, 2 * SECOND); /* The last slow commit ends. */
+        put_many(&calm, LEARNING_PUT_COUNT);
+        assert_int_equal(put(&calm).fragment_count, N);
+        calm_fini(&calm);
+    }
+}
+
 /* ---------------------------------------------------------------- little room */
 
 /* Room for a value of each key, and for the handoffs of a few. */
@@ -340,6 +385,8 @@ int main(void)
         cmocka_unit_test(one_stall_counts_once_however_many_puts_it_delays),
         cmocka_unit_test(a_silent_host_gets_early_handoffs_once_it_was_late_beside_the_others),
         cmocka_unit_test(a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_within_seconds),
+        cmocka_unit_test(a_distant_client_waits_for_a_host_that_is_a_round_trip_late),
+        cmocka_unit_test(a_distant_client_does_without_a_host_that_is_seconds_late_until_it_recovers),
         cmocka_unit_test(the_handoffs_for_a_slow_host_leave_the_room_to_later_writes),
         cmocka_unit_test(with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs),
         cmocka_unit_test(a_recovered_host_gets_no_more_handoffs),
