@@ -297,6 +297,20 @@ static const char *silence_of(enum reply_status status)
     return "no answer";
 }
 
+/* If a list of hosts has needed more room than the detail has, end it after the last host that fits. */
+static void end_list(struct operation *operation, size_t needed_bytes)
+{
+    static const char more[] = "; ...";
+    char *text = operation->outcome.detail;
+    if (needed_bytes < sizeof operation->outcome.detail)
+        return;
+    size_t end = sizeof operation->outcome.detail - sizeof more;
+    while (end > 0 && text[end] != ';')
+        end--;
+    if (end > 0)
+        memcpy(text + end, more, sizeof more);
+}
+
 void operation_describe(struct operation *operation, const struct config *config, struct voters members,
                         const char *problem)
 {
@@ -308,6 +322,7 @@ void operation_describe(struct operation *operation, const struct config *config
             used_bytes +=
                 (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s", used_bytes ? "; " : "",
                                  config->members[i].id.text, config->members[i].address, problem);
+    end_list(operation, used_bytes);
 }
 
 static void describe_damaged(struct operation *operation)
@@ -386,6 +401,7 @@ static void describe_missing(struct client *client, struct operation *operation,
             used_bytes +=
                 (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s: %s", i ? "; " : "",
                                  client->peers[i].address, silence_at(client, &client->peers[i], REPLY_OK, text));
+        end_list(operation, used_bytes);
         return;
     }
     const struct ask *ask = &operation->ask;
@@ -412,6 +428,7 @@ static void describe_missing(struct client *client, struct operation *operation,
                                        is_other ? "the address leads to host " : silence_at(client, peer, status, text),
                                        is_other ? peer->proved.text : "");
     }
+    end_list(operation, used_bytes);
 }
 
 /* ---------------------------------------------------------------- ending */

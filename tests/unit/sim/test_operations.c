@@ -217,6 +217,19 @@ static void check_halt(const struct halt *halt, bool cancels)
     calm_fini(&calm);
 }
 
+static void a_detail_with_too_many_hosts_ends_after_a_whole_one(void **state)
+{
+    (void)state;
+    struct calm calm;
+    calm_init(&calm, &(struct calm_options){.code = "rs:12,8"});
+    calm_hold_replies(&calm, MESSAGE_GET_TAG, UINT32_MAX);
+    const uint32_t op_index = calm_begin_within(&calm, 0, CLIENT_PUT, 0, 100, 200 * MS);
+    assert_int_equal(calm_await(&calm, op_index)->error, AREG_EUNAVAIL);
+    assert_string_equal(strrchr(calm_end_of(&calm, op_index)->detail, ':'), ": no answer; ...");
+    calm_release(&calm);
+    calm_fini(&calm);
+}
+
 static void every_state_has_its_deadline_and_its_cancellation(void **state)
 {
     (void)state;
@@ -486,6 +499,7 @@ int main(void)
         cmocka_unit_test(the_next_write_goes_on_when_the_first_ends_in_any_way),
         cmocka_unit_test(a_queued_write_can_be_given_up_wherever_it_stands),
         cmocka_unit_test(a_write_behind_one_of_unknown_outcome_gets_a_larger_tag),
+        cmocka_unit_test(a_detail_with_too_many_hosts_ends_after_a_whole_one),
         cmocka_unit_test(every_state_has_its_deadline_and_its_cancellation),
         cmocka_unit_test(a_write_cut_off_is_unknown_after_its_first_put_and_without_effect_before),
         cmocka_unit_test(a_conditional_write_succeeds_only_on_its_base),
