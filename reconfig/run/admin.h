@@ -19,6 +19,7 @@ struct admin {
     const char *pool_name;     /* of --pool; NULL: all */
     const char *checks_for;    /* "apply", while `plan` makes a check of that command: a failure is only its warning */
     bool explains_signal;      /* the command itself says what to do after an interrupted change */
+    bool must_be_repeated;     /* `resume` cannot complete the command, so no message advises it */
     bool takes_one_report;     /* the console shows a single document, so a preparatory change gets no report */
     struct public_key own_key; /* the console sets it when it connects with a key */
 

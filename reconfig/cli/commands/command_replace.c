@@ -299,7 +299,7 @@ static enum exit_code carry_out(struct replacing *run)
         code = await_start(run);
     if (code)
         return code;
-    admin->explains_signal = true; /* `resume` would leave the old keys and seeds. */
+    admin->explains_signal = admin->must_be_repeated = true; /* `resume` would leave the old keys and seeds. */
     code = replace_take_over(admin, &run->flags, hosts);
     if (!code)
         return finish(run);

@@ -339,9 +339,10 @@ enum exit_code follow_report(const struct follow *follow)
         return EXIT_CODE_UNKNOWN_OUTCOME;
     }
     if (follow->obstacles.count > 0 || follow->runs.was_interrupted) {
-        admin_warn(admin, "%s (no data is lost); to wait again, run: areg-reconfig resume",
+        admin_warn(admin, "%s (no data is lost)%s",
                    follow->runs.was_interrupted ? "interrupted; the change is in the map, and hosts continue it"
-                                                : "the change is in the map, and hosts continue it when they can");
+                                                : "the change is in the map, and hosts continue it when they can",
+                   admin->must_be_repeated ? "" : "; to wait again, run: areg-reconfig resume");
         return EXIT_CODE_UNKNOWN_OUTCOME;
     }
     for (const struct map_host *host = follow->map->hosts; host < follow->map->hosts + follow->map->host_count; host++)

@@ -254,6 +254,7 @@ class Replace(Site):
         self.start(*folders)
         self.run_command("pause")
         self.assertIn("repeat this command", str(self.run_json(*words, code=INCOMPLETE)))
+        self.assertNotIn("to wait again", self.run_command(*words, code=INCOMPLETE))
         self.assertEqual(len(self.keys("s5")), 2)
         self.run_command("resume")
         self.assertEqual(self.run_json(*words), waiting | {"outcome": "complete"})
