@@ -498,11 +498,10 @@ static enum acceptance acceptance_of(const struct cluster_view *view, const stru
 }
 
 /* An admin's removal would keep the host from returning by itself on a new disk. */
-static bool is_left_to_rebuild(const struct situation *situation, const struct remedy *remedy)
+static bool is_left_to_rebuild(const struct cluster_view *view, const struct remedy *remedy)
 {
-    const struct cluster_view *view = situation->view;
     const struct map *map = shards_founded_map(&view->shards);
-    if (situation->pool || !map)
+    if (!map)
         return false;
     for (unsigned i = 0; i < remedy->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &remedy->hosts[i].id);
@@ -560,7 +559,7 @@ static void complete(const struct situation *situation, struct advice *advice)
     advice->continues_rescue = remedy->needs_rescue && shards_have_unfinished_rescue(&situation->view->shards);
     advice->command = command_of(situation, remedy);
     if (remedy->step == REMEDY_REPLACE_HOSTS && !remedy->needs_rescue) {
-        advice->is_automatic = is_left_to_rebuild(situation, remedy);
+        advice->is_automatic = is_left_to_rebuild(situation->view, remedy);
         name_dead_machine(situation->view, advice);
     }
     if (remedy->step == REMEDY_ACCEPT_DATA)

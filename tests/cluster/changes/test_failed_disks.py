@@ -48,6 +48,7 @@ class FailedDisks(unittest.TestCase):
             shutil.rmtree(cluster.dir / "s1")
             advice = b"next: keep s1 running, and wait for the automatic rebuild"
             harness.wait_until(lambda: advice in cluster.reconfig("status").stdout, 60, "status says to wait")
+            self.assertIn(advice, cluster.reconfig("status", "--pool", "default").stdout)
             must(cluster.reconfig("auto-rebuild", f"{AFTER_SECONDS}s"))
 
     def rebuild_an_empty_host_in_place(self) -> None:
