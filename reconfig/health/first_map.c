@@ -305,7 +305,7 @@ enum areg_error first_map_find_delay(struct inquiry *inquiry, const struct clust
                                      struct first_map_delay *delay)
 {
     const struct map *map = view->shards.map;
-    *delay = (struct first_map_delay){0};
+    *delay = (struct first_map_delay){.can_be_skipped = view->shards.unknown_count == 0};
     if (!is_due(view, &delay->rebuild_after_s))
         return AREG_OK;
     struct host_asked *spares = calloc(map->host_count, sizeof *spares);

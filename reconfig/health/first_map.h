@@ -42,6 +42,7 @@ bool first_map_step(struct inquiry *inquiry, uint32_t rebuild_after_s, char news
 struct first_map_delay {
     struct host_set missing;  /* by position in the view's map: they do not answer; empty: there is no delay */
     uint64_t rebuild_after_s; /* that is still to be set; 0: none */
+    bool can_be_skipped;      /* all shards have a quorum, so an admin can edit the map */
 };
 /** It asks the hosts that the view lacks, if the first map is due. AREG_ENOMEM, AREG_ECANCELED. */
 enum areg_error first_map_find_delay(struct inquiry *inquiry, const struct cluster_view *view,

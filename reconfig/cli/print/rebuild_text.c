@@ -166,9 +166,12 @@ void first_map_print(FILE *to, const struct map *map, const struct first_map_del
                     map->hosts[i].id.text, map->hosts[i].address);
     if (count == 0)
         return;
-    fprintf(to, "; until then, %s\n  start %s, or go on without %s:\n",
-            delay->rebuild_after_s > 0 ? "there is no automatic rebuild" : "the pools are not spread over all hosts",
-            count == 1 ? "that host" : "these hosts", count == 1 ? "it" : "them");
+    fprintf(to, "; until then, %s\n",
+            delay->rebuild_after_s > 0 ? "there is no automatic rebuild" : "the pools are not spread over all hosts");
+    if (!delay->can_be_skipped)
+        return;
+    fputs(count == 1 ? "  start that host, or go on without it:\n" : "  start these hosts, or go on without them:\n",
+          to);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (first_map_spreads(map, pool))
             fprintf(to, "    areg-reconfig pool set %s --on all\n", pool->pool.name);

@@ -612,6 +612,16 @@ static struct remedy rebuild_meanwhile(const struct cluster_view *view, const st
     return works ? rebuild : (struct remedy){.step = REMEDY_NONE};
 }
 
+/* Only the hosts that are down could tell such a cluster from one that has lost the disks of all others. */
+static bool may_be_new(const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && (findings_of_host(view, host).state != MEMBER_SILENT || !host->status.is_unready ||
+                                    host->status.has_lost_data))
+            return false;
+    return !shards_founded_map(&view->shards);
+}
+
 static bool needs_move(const struct cluster_view *view, enum remedy_step step)
 {
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
@@ -659,6 +669,8 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
         return;
     next->if_gone.remedy = if_gone;
     complete(&situation, &next->if_gone);
+    next->may_be_new =
+        if_gone.step == REMEDY_START_OVER && next->if_gone.old_directories.host_count > 0 && may_be_new(view);
     next->meanwhile.remedy = rebuild_meanwhile(view, &if_gone);
     if (next->meanwhile.remedy.step != REMEDY_NONE)
         complete(&situation, &next->meanwhile);

@@ -35,6 +35,7 @@ struct next_step {
     struct advice first;
     struct advice if_gone;   /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
     struct advice meanwhile; /* after REMEDY_START_HOSTS: the rebuild of empty hosts, if it need not wait for those */
+    bool may_be_new;         /* after REMEDY_START_HOSTS: the other hosts look like those of a new cluster */
 };
 
 /** Call it after hosts_take_facts(). Commands are limited to `pool`, unless it is NULL. It and `view` are borrowed. */

@@ -17,7 +17,7 @@ from admin.test_machines import enter_network
 from harness import must
 
 MACHINES = [f"10.0.0.{i}" for i in range(1, 6)]
-CONFLICT, INCOMPLETE, REFUSED = 5, 6, 9
+CONFLICT, INCOMPLETE, REFUSED, UNAVAILABLE = 5, 6, 9, 12
 SECONDS_MAX = 120
 
 
@@ -133,7 +133,11 @@ class Disks(Site):
 
     def test_status_names_the_host_that_the_first_map_waits_for(self):
         self.init("--auto-rebuild", "1h")
-        self.start(*self.folders(1, 2, 3, 4, 5))
+        self.start(*self.folders(1, 2))
+        advice = b"next: start s3 s5; the hosts of a new cluster wait for each other"
+        harness.wait_until(lambda: advice in self.site.reconfig("status").stdout, SECONDS_MAX, "s1 waits for them")
+        self.assertNotRegex(self.run_command("status", code=UNAVAILABLE), "backups|go on without")
+        self.start(*self.folders(3, 4, 5))
         self.await_health(lambda status: status["first_map_waits_for"] == ["s6"])
         self.assertRegex(self.run_command("status"), "waits for the start of s6 .* no automatic rebuild")
 
