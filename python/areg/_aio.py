@@ -22,7 +22,7 @@ from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import Batches, Due, clone, like, public
+from ._calls import Batches, Due, Hubs, clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
 from ._files import AsyncObjectReader, AsyncObjectWriter
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
@@ -281,6 +281,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
             await asyncio.gather(*(client.put(f"key {i}", b"value") for i in range(10_000)))
 
     Any number of tasks of one event loop may use it at once. Operations that they begin together share packets.
+    `hubs` applies only to objects, exports and imports.
     """
 
     _Lock, _Lease, _Queue, _Log, _Event = AsyncLock, AsyncLease, AsyncQueue, AsyncLog, asyncio.Event
@@ -296,11 +297,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         timeout: float | None = None,
         inflight_max: int = 1024,
         cache: int = 0,
+        hubs: int = 1,
     ) -> None:
         seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
         keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
         self._options = seeds, pool, keys, timeout, inflight_max
-        self._cache_bytes = c.cache_bytes(cache)
+        self._cache_bytes, self._hubs = c.cache_bytes(cache), Hubs(hubs)
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
@@ -312,7 +314,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
             raise RuntimeError("the client is open already: tasks share it within one 'async with'")
         self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
         try:
-            self._handle = Handle().open(*self._options).with_cache(self._cache_bytes)
+            self._handle = Handle().open(*self._options).set_up(self._cache_bytes, self._hubs)
             self._fd = lib.areg_fd(self._handle.at)
             if self._fd < 0:
                 raise c.error_of(13, b"no descriptor is left")
@@ -424,7 +426,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         Operations that this thread or task begins in the `with` block should end within `seconds` of its start. Hosts
         write the earliest first; nothing fails because of it. In nested blocks, the earliest deadline counts.
         """
-        return Due(self._handle, seconds)
+        return Due([self._handle], seconds)
 
     # Internals.
 
@@ -438,6 +440,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         if not self._handle.at or threading.get_ident() != self._thread:  # Two threads would crash the library.
             self._check()
         return function(self._handle.at)
+
+    def _driver(self) -> AsyncClient:
+        return self
+
+    def _cancel_files(self) -> None:
+        self._use(self._cancel_dropped)
 
     def _shut(self) -> asyncio.Future[None]:
         self._handle.at.value = None
@@ -470,7 +478,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
                 future = self._expect(call)
                 call.proceed(self._handle.at)
                 await future
-                if not call.has_question():
+                if not call.take_question(self._handle.at):
                     result = call.finish()
                     return await self._run(result) if isinstance(result, Call) else result
                 try:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, Optional, Union
 
 from . import _library as c
-from ._calls import Work
+from ._calls import Hubs, Work
 from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 
 # A path, or an open file descriptor.
@@ -66,7 +66,10 @@ Progress = Optional[Callable[[Report], object]]
 class _Copy(Work[Report]):
     """areg_export(), areg_import() or areg_import_check()."""
 
-    def __init__(self, function: Any, file: File, options: Any, progress: Progress, timeout: float | None) -> None:
+    def __init__(
+        self, function: Any, file: File, options: Any, progress: Progress, timeout: float | None, hubs: Hubs
+    ) -> None:
+        self._hubs = hubs
         self._function, self._options, self._progress = function, options, progress or (lambda _: None)
         self._path = None if isinstance(file, int) else c.path_bytes(file)
         self._problems: list[Problem] = []
@@ -94,7 +97,8 @@ class _Copy(Work[Report]):
         raw = c.CBackupReport(ctypes.sizeof(c.CBackupReport))
         options.progress = c.PROGRESS_FN(self.callback(lambda report: self._reports.append(self._report_of(report))))
         options.problem = c.PROBLEM_FN(self.callback(self._note_problem))
-        code = self._function(*([handle] if handle else []), self._path, options, raw)
+        with self._hubs.lent_to(handle):
+            code = self._function(*([handle] if handle else []), self._path, options, raw)
         report = self._report_of(raw)
         for problem in report.problems:
             if problem.kind == "doubt":
@@ -138,7 +142,7 @@ def ping(self: object, *, timeout: float | None = None) -> Work[list[c.Host]]:
 
 
 def export_to(
-    self: object,
+    self: Any,
     file: File,
     prefix: str | bytes = b"",
     *,
@@ -163,11 +167,11 @@ def export_to(
     name = c.key_bytes(prefix)
     options = c.CExportOptions(prefix=name, prefix_bytes=len(name), since=c.path_bytes(since), pool=c.path_bytes(pool))
     options.flags = (_CONSISTENT if consistent else 0) | (_PARTIAL if partial else 0)
-    return _Copy(c.lib.areg_export, file, options, progress, timeout)
+    return _Copy(c.lib.areg_export, file, options, progress, timeout, self._hubs)
 
 
 def import_from(
-    self: object,
+    self: Any,
     file: File,
     *,
     prefix: str | bytes = b"",
@@ -205,9 +209,10 @@ def import_from(
         pointers = (ctypes.cast(ctypes.c_char_p(name), ctypes.POINTER(ctypes.c_char)) for name in names)
         options.keys = (c.CKey * len(names))(*(c.CKey(at, len(name)) for at, name in zip(pointers, names)))
         options.key_count = len(names)
-    return _Copy(c.lib.areg_import, file, options, progress, timeout)
+    return _Copy(c.lib.areg_import, file, options, progress, timeout, self._hubs)
 
 
 def check_export(file: File, *, progress: Progress = None) -> Report:
     """Verify an export without a cluster. Raises Incomplete if it is cut or damaged."""
-    return _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None).wait(None, set(), lambda: None)
+    check = _Copy(c.lib.areg_import_check, file, c.CImportOptions(), progress, None, Hubs(1))
+    return check.wait(None, set(), lambda: None)

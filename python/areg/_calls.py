@@ -8,6 +8,7 @@ the main thread runs no Python inside a callback or a destructor, and a client a
 from __future__ import annotations
 
 import _thread
+import contextlib
 import contextvars
 import ctypes
 import enum
@@ -119,9 +120,24 @@ class Handle:
         self.at.value = self._owned.value
         return self
 
-    def with_cache(self, cache_bytes: int) -> Handle:
+    def open_on_hub(self, model: ctypes.c_void_p, hub_index: int, cache_bytes: int) -> None:
+        """Become a clone, unless that has happened. It can be repeated after an exception."""
+        if not model:
+            raise InvalidArgument("the client is closed")
+        if not self._owned:
+            check(lib.areg_clone_on_hub(self._owned, model, hub_index), model)
+        if not self.at:
+            check(lib.areg_cache_set(self._owned, cache_bytes), self._owned)
+            self.at.value = self._owned.value
+
+    def set_up(self, cache_bytes: int, hubs: Hubs) -> Handle:
         check(lib.areg_cache_set(self.at, cache_bytes), self.at)
+        check(lib.areg_hubs_set(self.at, hubs.count), self.at)
         return self
+
+    def abandon(self) -> None:
+        """Close it, but leave its memory alone."""
+        self.at.value = self._owned.value = None
 
     def close(self) -> None:
         self.at.value = None
@@ -133,6 +149,29 @@ class Handle:
             self.close()
 
 
+class Hubs:
+    """The hubs of a client. One export or import at a time may use all, since it starts a thread for each."""
+
+    def __init__(self, count: int) -> None:
+        if isinstance(count, bool) or not hasattr(count, "__index__"):
+            raise TypeError(f"hubs is a whole number, not {count!r}")
+        self.count = c.integer("hubs", count, 1, c.HUB_COUNT_MAX)
+        self._is_lent = _thread.allocate_lock()
+
+    @contextlib.contextmanager
+    def lent_to(self, handle: ctypes.c_void_p | None) -> Iterator[None]:
+        """Not for a thread that handles signals."""
+        if not handle or not self._is_lent.acquire(blocking=False):
+            yield
+            return
+        try:
+            check(lib.areg_hubs_set(handle, self.count), handle)
+            yield
+        finally:
+            lib.areg_hubs_set(handle, 1)  # Ends the threads.
+            self._is_lent.release()
+
+
 # The deadlines of this thread or task, each with its handle.
 _DUES: contextvars.ContextVar[tuple[tuple[ctypes.c_void_p, float], ...]] = contextvars.ContextVar("dues", default=())
 
@@ -140,14 +179,15 @@ _DUES: contextvars.ContextVar[tuple[tuple[ctypes.c_void_p, float], ...]] = conte
 class Due:
     """The block of Client.due()."""
 
-    def __init__(self, handle: Handle, seconds: float) -> None:
+    def __init__(self, handles: list[Handle], seconds: float) -> None:
         has_passed = hasattr(seconds, "__float__") and seconds <= 0  # The time that is left may be computed.
-        self._at, self._due_ms = handle.at, -1 if has_passed else c.milliseconds(seconds, "a deadline")
+        self._handles, self._due_ms = handles, -1 if has_passed else c.milliseconds(seconds, "a deadline")
 
     def __enter__(self) -> None:
         self._outer = _DUES.get()
         if self._due_ms not in (0, c.FOREVER):
-            _DUES.set((*self._outer, (self._at, time.monotonic() + self._due_ms / 1000)))
+            end = time.monotonic() + self._due_ms / 1000
+            _DUES.set((*self._outer, *[(handle.at, end) for handle in self._handles]))
 
     def __exit__(self, *_: object) -> None:
         _DUES.set(self._outer)
@@ -192,6 +232,7 @@ class Call(Resource, Generic[T]):
     """A struct areg_call, with its request. Subclasses turn its pauses and its end into something else."""
 
     is_open = False  # it has begun, and has been neither finished nor abandoned
+    may_ask = False  # it may pause with a question
     answer: bytes | Change = LEAVE
 
     def __init__(
@@ -225,22 +266,9 @@ class Call(Resource, Generic[T]):
         if code:
             check(code, handle, is_complete=self.kind > Kind.LIST)
 
-    def wait(self, handle: ctypes.c_void_p) -> None:
-        """Proceed until the next pause, or the end. Python handles signals only outside the library."""
-        self.proceed(handle)
-        while (code := lib.areg_call_wait(handle, self.at, SIGNAL_WAIT_MS)) == c.BUSY:
-            continue
-        if code:
-            check(code, handle)
-
-    def cancel(self, handle: ctypes.c_void_p) -> None:
-        """Cancel, and wait a moment for the end."""
-        if not lib.areg_call_cancel(handle, self.at):
-            lib.areg_call_wait(handle, self.at, GIVE_BACK_MS)
-
-    def has_question(self) -> bool:
-        """Whether it has paused, and wants ask() and a resume."""
-        return False
+    def take_question(self, handle: object) -> bool:
+        """Whether it has paused, and wants ask() and a resume. It copies the results that close() would free."""
+        return self.may_ask and self.at.contents.state == c.PAUSED
 
     def ask(self) -> Any:
         """Returns a change; with AsyncClient also an awaitable."""

@@ -5,10 +5,11 @@ from __future__ import annotations
 import contextlib
 import functools
 import gc
+import itertools
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from . import _backup as backup
 from . import _files as files
@@ -17,9 +18,9 @@ from . import _objects as objects
 from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
-from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import Batches, Due, check, clone, like, public
-from ._errors import Error, NotFound
+from ._calls import GIVE_BACK_MS, Batches, Call, Due, Finalizer, Hubs, Record, Seeds, Work, clone, like, public
+from ._driver import Driver
+from ._errors import Error, InvalidArgument, NotFound
 from ._files import ObjectReader, ObjectWriter
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import lib
@@ -33,13 +34,21 @@ if TYPE_CHECKING:  # Python 3.9 lacks these.
     P = ParamSpec("P")
 T = TypeVar("T")
 
+_VISIT_SECONDS = 1  # how often a call takes another hub than that of its thread
+_BOUND_KINDS = c.Kind.TRANSACT, c.Kind.OBJECT_READ  # They use their thread's driver by themselves.
 
-def _blocking(make: Callable[Concatenate[Any, P], Call[T] | Work[T]]) -> Callable[Concatenate[Any, P], T]:
+
+def _blocking(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], T]:
     return like(make, lambda self, /, *args, **kwargs: self._run(make(self, *args, **kwargs)))  # type: ignore
+
+
+def _working(make: Callable[Concatenate[Any, P], Work[T]]) -> Callable[Concatenate[Any, P], T]:
+    return like(make, lambda self, /, *args, **kwargs: self._work(make(self, *args, **kwargs)))  # type: ignore
 
 
 def _beginning(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], Pending[T]]:
     def begin(self: Client, /, *args: Any, **kwargs: Any) -> Pending[T]:
+        self._own.has_begun = True  # Its later writes must follow this one, on the same hub.
         return Pending(self, make(self, *args, **kwargs))
 
     return like(make, begin, "Pending[{}]")  # type: ignore
@@ -62,9 +71,9 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
 
 def _scanning(make: Callable[Concatenate[Any, P], Batches[T]]) -> Callable[Concatenate[Any, P], Iterator[T]]:
     def iterate(self: Client, /, *args: Any, **kwargs: Any) -> Iterator[T]:
-        call = make(self, *args, **kwargs)
+        call, driver = make(self, *args, **kwargs), self._driver()
         while call.has_more():
-            self._run(call)
+            driver._run(call)
             yield from call.batch()
 
     return like(make, iterate, "Iterator[{}]")  # type: ignore
@@ -74,26 +83,31 @@ class Watch(Iterator[watches.Event]):
     """The events of Client.watch()."""
 
     def __init__(self, client: Client, call: watches.Watching) -> None:
-        self._client = client
+        self._driver = client._driver()
         self._call: watches.Watching | None = call
 
     def __next__(self) -> watches.Event:
         end = time.monotonic() + (self._call.wait_seconds if self._call else 0)
-        while (call := self._call) and not call.has_event():  # A signal handler may close the watch.
-            self._client._use(call.proceed)
-            wait_ms = c.wait_milliseconds(min(max(end - time.monotonic(), 0), SIGNAL_WAIT_MS / 1000))
-            if (code := self._client._use(lib.areg_call_wait, call.at, wait_ms)) != c.BUSY:
-                check(code, self._client._handle.at)
-            elif wait_ms == c.NO_WAIT:
+        while call := self._driver._use(self._waiting_call):
+            if not self._driver.wait(call, seconds=end - time.monotonic()):
                 raise StopIteration
-        if not call:
+        if not (call := self._call):  # A signal handler or another thread may close the watch.
             raise StopIteration
         return call.pop()
 
     def close(self) -> None:
-        """End the watch."""
+        """End the watch. A loop over it in another thread ends, too."""
+        self._driver._use(self._end)
+
+    def _waiting_call(self, handle: Any) -> watches.Watching | None:
+        if not (call := self._call) or call.has_event():
+            return None
+        call.proceed(handle)
+        return call
+
+    def _end(self, handle: Any) -> None:
         if self._call and not gc.is_finalized(self._call):
-            self._client._use(lib.areg_call_cancel, self._call.at)
+            lib.areg_call_cancel(handle, self._call.at)
         self._call = None
 
     def __enter__(self) -> Watch:
@@ -114,23 +128,29 @@ class Pending(Generic[T]):
     """An operation that was begun; result() waits for it."""
 
     def __init__(self, client: Client, call: Call[T]) -> None:
-        self._client, self._call = client, call
+        self._driver, self._call = client._driver(), call
         call.request.flags = c.LIMIT
-        client._use(call.proceed)
+        self._driver._use(call.proceed)
 
     def done(self) -> bool:
         """Whether the operation has ended; does not block."""
-        return not self._call.is_running() or self._client._use(lib.areg_call_wait, self._call.at, c.NO_WAIT) != c.BUSY
+        try:
+            return self._driver.wait(self._call, seconds=0)
+        except InvalidArgument:  # in a forked child, where result() raises at once
+            return True
 
     def cancel(self) -> None:
         """Cancel: result() then raises Canceled, or MaybeApplied for a write that may have reached a host."""
-        self._client._use(lib.areg_call_cancel, self._call.at)
+        self._driver._use(lib.areg_call_cancel, self._call.at)
 
     def result(self) -> T:
         """Wait for the operation, then return or raise like the blocking call."""
-        if self._call.at.contents.state == c.RUNNING:
-            self._client._use(self._call.wait)
+        if self._driver._use(self._is_running):
+            self._driver.wait(self._call)
         return self._call.finish()
+
+    def _is_running(self, _: object) -> bool:
+        return bool(self._call.at.contents.state == c.RUNNING)
 
 
 class _Keeper(Work[None]):
@@ -260,7 +280,7 @@ class Upload(objects.BaseUpload):
     def open_part(
         self, number: int, *, label: Note = None, size: int | None = None, timeout: float | None = None
     ) -> ObjectWriter:
-        return ObjectWriter(files.RawWriter(self._client, self._open_part(number, label, size, timeout)))
+        return ObjectWriter(files.RawWriter(self._client._first, self._open_part(number, label, size, timeout)))
 
     open_part.__doc__ = objects.BaseUpload._open_part.__doc__
 
@@ -268,8 +288,7 @@ class Upload(objects.BaseUpload):
 @public
 class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     """
-    Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
-    the process's connections.
+    Reads and writes registers, and waits for each operation. Any number of threads may use it at once.
 
     seeds         addresses of some hosts, "tcp://h1:7600,tcp://h2:7600" or a list of them; or the path of a settings
                   file; without it, $AREG_SEEDS
@@ -282,6 +301,8 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     timeout       deadline in seconds, for operations without their own (default: 5)
     inflight_max  limit of concurrent operations (begin_read() and so on)
     cache         bytes for a cache of values; reads stay atomic (default: none)
+    hubs          how many cores the library may use, up to 64. Each hub has its own connections, `cache` and
+                  `inflight_max`, and threads are spread over them (default: 1)
     """
 
     _Lock, _Lease, _Queue, _Log, _Event = Lock, Lease, Queue, Log, threading.Event
@@ -297,19 +318,25 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         timeout: float | None = None,
         inflight_max: int = 1024,
         cache: int = 0,
+        hubs: int = 1,
     ) -> None:
-        self._users: dict[int, int] = {}  # holds the thread that is using the handle
         self._works: set[Work[Any]] = set()
-        self._dropped: list[Call[Any]] = []  # streams of files, to be canceled; any thread may add one
-        self._lasting: set[Call[Any]] = set()  # The garbage collector must not free them before their cancel.
-        cache = c.cache_bytes(cache)
-        self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max).with_cache(cache)
+        self._cache_bytes, self._hubs = c.cache_bytes(cache), Hubs(hubs)
+        self._drivers = [Driver() for _ in range(self._hubs.count)]  # Each further one opens for its first thread.
+        self._first = self._drivers[0]  # It has all files, and spreads their pieces over the hubs by itself.
+        self._handle = self._first._handle.open(seeds, pool, (secret, values), timeout, inflight_max)
+        self._handle.set_up(self._cache_bytes, self._hubs)
+        self._thread_numbers, self._own = itertools.count(), threading.local()
+        self._visit_numbers, self._visit_time = itertools.count(), time.monotonic()
+        if self._hubs.count == 1:
+            self._run = self._first._run  # type: ignore[assignment]
 
     def close(self) -> None:
         """Cancel the operations in progress, stop renewing leases, and release the connections."""
-        for work in self._use(lambda _: self._works.copy()):
-            work.stop()
-        self._use(lambda _: self._handle.close())
+        self._stop_works()
+        for driver in self._drivers:  # The first one comes first, so that no other can open later.
+            driver.close()
+        self._stop_works()  # Other threads may have started more.
 
     def __enter__(self) -> Client:
         return self
@@ -359,9 +386,9 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     scan = _scanning(registers.scan)
     watch = _watching(watches.watch)
     wait_change = _blocking(watches.wait_change)
-    ping = _blocking(backup.ping)
-    export_to = _blocking(backup.export_to)
-    import_from = _blocking(backup.import_from)
+    ping = _working(backup.ping)
+    export_to = _working(backup.export_to)
+    import_from = _working(backup.import_from)
 
     # Many at once: begin them all, then ask for their results.
 
@@ -405,7 +432,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         **text: str | None,
     ) -> Any:
         stream = objects.stream_of(name, mode, metadata, label, size, base, timeout)
-        return files.open_file(self, stream, mode, text)
+        return files.open_file(self._first, stream, mode, text)
 
     open.__doc__ = objects.stream_of.__doc__
     stat_object = _blocking(objects.stat_object)
@@ -429,70 +456,66 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         Begin a session, or continue that of a token. It reads from the cache without a message, but sees its own writes
         and the causes of all that it has read. A value was the newest at most `max_age` seconds ago.
         """
-        return Session(self, token, max_age)
+        return Session(self._driver(), token, max_age)
 
     @property
     def hits(self) -> Hits:
         """The reads that the cache has answered since the client was opened."""
-        return self._use(hits_of)
+        others = [driver for driver in self._drivers[1:] if driver._handle.at]
+        return Hits(*map(sum, zip(*[driver._use(hits_of) for driver in (self._first, *others)])))
 
     def due(self, seconds: float) -> Due:
         """
         Operations that this thread or task begins in the `with` block should end within `seconds` of its start. Hosts
         write the earliest first; nothing fails because of it. In nested blocks, the earliest deadline counts.
         """
-        return Due(self._handle, seconds)
+        return Due([driver._handle for driver in self._drivers], seconds)
 
     # Internals.
 
+    def _driver(self) -> Driver:
+        """That of this thread."""
+        if self._hubs.count == 1:
+            return self._first
+        if not hasattr(self._own, "index"):
+            index = next(self._thread_numbers) % self._hubs.count
+            if not (handle := self._drivers[index]._handle).at:
+                self._first._use(handle.open_on_hub, index, self._cache_bytes)
+            self._own.index = index
+        return self._drivers[self._own.index]  # type: ignore[no-any-return]
+
     def _use(self, function: Callable[..., T], *arguments: object) -> T:
-        """Call a function with the handle. Two threads at once would crash the library. A lock could stay locked."""
-        thread = threading.get_ident()
-        try:
-            try:
-                if self._users.setdefault(0, thread) != thread:
-                    raise RuntimeError("another thread uses this client: make one for each thread")
-                return function(self._handle.at, *arguments)
-            finally:
-                if self._users.get(0) == thread:
-                    self._users.clear()
-        finally:  # An exception may have hit the first one.
-            if self._users.get(0) == thread:
-                self._users.clear()
+        return self._driver()._use(function, *arguments)
 
-    def _cancel_dropped(self, handle: Any) -> None:
-        while self._dropped:
-            if (call := self._dropped[0]).at:
-                call.cancel(handle)
-            self._lasting.discard(call)
-            del self._dropped[0]
+    def _run(self, call: Call[T]) -> T:
+        """A hub without calls would not follow changes of the cluster, so the open ones get a call in turn."""
+        driver, now = self._driver(), time.monotonic()
+        may_visit = call.kind not in _BOUND_KINDS and not hasattr(self._own, "has_begun")
+        if may_visit and now - self._visit_time > _VISIT_SECONDS:
+            self._visit_time = now
+            drivers = [each for each in self._drivers if each._handle.at] or [driver]
+            driver = drivers[next(self._visit_numbers) % len(drivers)]
+        return driver._run(call)
 
-    def _run(self, call: Call[T] | Work[T]) -> T:
-        if self._dropped:
-            self._use(self._cancel_dropped)
-        if isinstance(call, Work):
-            return call.wait(self._use(clone), self._works, lambda: self._use(lib.areg_run, c.NO_WAIT))
-        try:
-            self._use(call.wait)
-            while call.has_question():
-                try:
-                    call.take_answer(call.ask())
-                except Exception as error:
-                    if not call.take_error(error):
-                        raise
-                self._use(call.wait)
-            result: T = call.finish()
-            return cast(T, self._run(result)) if isinstance(result, Call) else result
-        except BaseException:
-            if call.is_interrupted():
-                call.abandon()
-                if call.at:
-                    self._use(call.cancel)
-            raise
+    def _work(self, work: Work[T]) -> T:
+        def meanwhile() -> None:
+            driver.look()
+            if not self._handle.at:  # close() has run before the work had started.
+                work.stop()
+
+        driver = self._driver()
+        self._first._cancel_files()
+        return work.wait(driver._use(clone), self._works, meanwhile)
+
+    def _stop_works(self) -> None:
+        for work in self._works.copy():
+            work.stop()
 
     def _keep(self, call: Call[None], end: float, on_end: Callable[[], None]) -> Finalizer:
         handle = self._use(clone)
         keeper = Finalizer(functools.partial(lib.areg_interrupt, handle.at), handle)
         begin_keeping(call, end, handle.at)
         _Keeper(call).start(handle, self._works, on_end)
+        if not self._handle.at:  # Another thread has closed the client meanwhile.
+            self._stop_works()
         return keeper

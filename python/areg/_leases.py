@@ -345,6 +345,7 @@ class BaseClient(Generic[L, E, Q, G, X]):
     _Queue: type[Q]
     _Log: Callable[..., G]
     _Transaction: type[X]
+    _driver: Callable[[], Any]
 
     def lock(
         self,
@@ -388,6 +389,6 @@ class BaseClient(Generic[L, E, Q, G, X]):
 
     def transaction(self, saved: Data | None = None, *, timeout: float | None = None) -> X:
         """A new transaction, or one from save(), for `with` or commit(). `timeout` is the default of its calls."""
-        txn = self._Transaction(self, timeout)
+        txn = self._Transaction(self._driver(), timeout)
         txn._open(saved)
         return txn

@@ -18,6 +18,7 @@ Data = Union[bytes, bytearray, memoryview]
 Path = Union[str, "os.PathLike[str]"]
 
 NO_WAIT, FOREVER = 0, 0xFFFFFFFF
+HUB_COUNT_MAX = 64
 NOT_FOUND, STALE, BUSY = 1, 2, 5
 RUNNING, PAUSED, ENDED = 0, 1, 2
 REPORT, BORROW, LIMIT, PREFIX = 1, 2, 4, 8
@@ -353,6 +354,8 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_session_token": (c_char_p, [c_void_p, c_char_p]),
     "areg_session_free": (None, [c_void_p]),
     "areg_clone": (c_int, [POINTER(c_void_p), c_void_p]),
+    "areg_clone_on_hub": (c_int, [POINTER(c_void_p), c_void_p, c_uint32]),
+    "areg_hubs_set": (c_int, [c_void_p, c_uint32]),
     "areg_close": (None, [c_void_p]),
     "areg_detail": (c_char_p, [c_void_p]),
     "areg_run": (c_size_t, [c_void_p, c_uint32]),

@@ -173,7 +173,7 @@ class BaseFile:
         """Cancel the stream, which aborts an upload. The garbage collector has any thread, so it only drops it."""
         was_open, self._stream, self._dropper = bool(self._stream), None, None
         if was_open and self._client._handle.at and sys.exc_info()[0] is not GeneratorExit:
-            self._client._use(self._client._cancel_dropped)
+            self._client._cancel_files()
 
     def _fail(self) -> None:
         """An exception has ended a method."""
@@ -390,9 +390,14 @@ def stat_object(self: Any, name: str | bytes, *, timeout: float | None = None) -
     """An object's id, size, time, label and metadata. Raises NotFound if there is no such object."""
 
     def take(state: c.CCall) -> ObjectInfo:
-        info = _info_of(state)
-        self._use(lambda handle: lib.areg_call_cancel(handle, state))
-        return info
+        def read(handle: ctypes.c_void_p) -> ObjectInfo:
+            if not handle:  # Another thread has closed the client, which frees the result.
+                raise InvalidArgument("the client is closed")
+            info = _info_of(state)
+            lib.areg_call_cancel(handle, state)
+            return info
+
+        return self._use(read)  # type: ignore[no-any-return]
 
     return Call(Kind.OBJECT_READ, name, timeout, take)
 

@@ -89,8 +89,7 @@ def renew(self: object, key: str | bytes, tag: Base, *, ttl: float, timeout: flo
 
 
 class _Asking(Call[T]):
-    def has_question(self) -> bool:
-        return bool(self.at.contents.state == c.PAUSED)
+    may_ask = True
 
 
 class Listing(_Asking[T]):
@@ -157,8 +156,12 @@ class _Update(_Asking[Optional[bytes]]):
     change: Callable[[bytes | None], Any]
     old: bytes | None
 
+    def take_question(self, handle: object) -> bool:
+        if has_question := super().take_question(handle):
+            self.old = data_of(self.at.contents) if self.at.contents.data else None
+        return has_question
+
     def ask(self) -> Any:
-        self.old = data_of(self.at.contents) if self.at.contents.data else None
         return self.change(self.old)
 
     def take_answer(self, answer: Any) -> None:

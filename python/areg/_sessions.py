@@ -49,17 +49,21 @@ class BaseSession:
 
     def token(self) -> str:
         """The text with which any client continues this session."""
-        return str(lib.areg_session_token(self._session.at, ctypes.create_string_buffer(_TEXT_BYTES)).decode())
+        return str(self._guard(lib.areg_session_token, ctypes.create_string_buffer(_TEXT_BYTES)).decode())
 
     def include(self) -> None:
         """Make all operations that have ended by now part of the session, such as a transaction beside it."""
-        lib.areg_session_include(self._session.at)
+        self._guard(lib.areg_session_include)
 
     def __enter__(self: S) -> S:
         return self
 
     def __exit__(self, raised: type[BaseException] | None, error: object, traceback: object) -> None:
         """A session holds nothing but memory, and its token is of use after the block."""
+
+    def _guard(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a function that needs no open client."""
+        return function(self._session.at, *arguments)
 
     def _use(self, function: Callable[..., T], key: str | bytes, *arguments: object) -> T:
         def call(handle: ctypes.c_void_p) -> T:
@@ -130,6 +134,9 @@ class Session(BaseSession):
 
     def __contains__(self, key: str | bytes) -> bool:
         return self.get(key) is not None
+
+    def _guard(self, function: Callable[..., T], *arguments: object) -> T:
+        return self._client._use(lambda _: function(self._session.at, *arguments))  # type: ignore[no-any-return]
 
     def _run(self, call: Call[T]) -> T:
         try:

@@ -61,8 +61,8 @@ class BaseTransaction:
     _needs_commit = True
     _is_discarded = False
 
-    def __init__(self, client: Any, timeout: float | None = None) -> None:
-        self._client, self._timeout = client, timeout
+    def __init__(self, driver: Any, timeout: float | None = None) -> None:
+        self._client, self._timeout = driver, timeout
         self._txn = Resource(lib.areg_txn_free, ctypes.c_void_p())
 
     def _open(self, saved: Data | None) -> None:
@@ -75,8 +75,11 @@ class BaseTransaction:
             raise c.error_of(code, None if content is None else b"these are not the unchanged bytes of save()")
 
     def _use(self, function: Callable[..., int], *arguments: object) -> None:
-        if code := self._client._use(lambda _: function(self._txn.at, *arguments)):
-            raise c.error_of(code, lib.areg_txn_detail(self._txn.at), is_complete=True)
+        def call(_: object) -> None:
+            if code := function(self._txn.at, *arguments):
+                raise c.error_of(code, lib.areg_txn_detail(self._txn.at), is_complete=True)
+
+        self._client._use(call)
 
     def _limit(self, timeout: float | None) -> float | None:
         return self._timeout if timeout is None else timeout
@@ -173,16 +176,21 @@ def _is_stale(error: object) -> bool:
 
 
 class _Transact(_Asking[Any]):
-    client: Any
+    driver: Any
+    kind_of_txn: type[BaseTransaction]
     function: Callable[[Any], Any]
     txn: BaseTransaction
     returned: Any = None
     stale: Exception | None = None
 
+    def take_question(self, handle: object) -> bool:
+        if has_question := super().take_question(handle):
+            self.answer, self.stale, self.txn = LEAVE, None, self.kind_of_txn(self.driver)
+            at = self.txn._txn.at
+            at.value = lib.areg_txn_ref(self.at.contents.txn)
+        return has_question
+
     def ask(self) -> Any:
-        self.answer, self.stale, self.txn = LEAVE, None, self.client._Transaction(self.client)
-        at = self.txn._txn.at
-        at.value = lib.areg_txn_ref(self.at.contents.txn)
         return self.function(self.txn)
 
     def take_answer(self, answer: Any) -> None:
@@ -209,7 +217,7 @@ class _Transact(_Asking[Any]):
 
 
 def transact(
-    self: object,
+    self: Any,
     function: Callable[[Any], object],
     *,
     request: str | bytes | None = None,
@@ -226,7 +234,7 @@ def transact(
     seconds (default: 24 hours). Meanwhile a repeated request only returns that reply, so repeat after MaybeApplied.
     """
     call = _Transact(Kind.TRANSACT, _request_key(request, keep), timeout, nothing, ttl_ms=c.ttl_milliseconds(keep))
-    call.client, call.function = self, function
+    call.driver, call.kind_of_txn, call.function = self._driver(), self._Transaction, function
     return call
 
 

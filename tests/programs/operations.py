@@ -5,6 +5,7 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import areg
 
@@ -67,19 +68,9 @@ def a_signal_ends_a_call_at_once():
         assert "127.0.0.1:1" in str(error)
 
 
-def a_client_is_for_one_thread_at_a_time():
-    with areg.Client("tcp://127.0.0.1:1", timeout=1) as client:
-        thread = threading.Thread(target=must_raise, args=(areg.Unavailable, client.read, "k"))
-        thread.start()
-        deadline = time.monotonic() + 10
-        while thread.is_alive():
-            try:
-                client.stat("k", timeout=0.001)
-            except RuntimeError:
-                break
-            except areg.Unavailable:
-                assert time.monotonic() < deadline
-        thread.join()
+def threads_share_a_client():
+    with areg.Client() as client, ThreadPoolExecutor(4) as threads:
+        assert len(set(threads.map(client.put, ["shared"] * 20, [b"v"] * 20))) == 20
     must_raise(areg.InvalidArgument, client.read, "k")
 
 
@@ -121,5 +112,5 @@ with areg.Client() as cluster:
     many_at_once(cluster)
 closing_tells_what_became_of_the_rest()
 a_signal_ends_a_call_at_once()
-a_client_is_for_one_thread_at_a_time()
+threads_share_a_client()
 asyncio.run(with_asyncio())

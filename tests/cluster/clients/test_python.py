@@ -676,16 +676,6 @@ class AsyncLeases(Leases):
 
 
 class Sharing(unittest.TestCase):
-    def test_a_second_thread_is_refused_while_the_first_one_waits(self) -> None:
-        with areg.Client(cluster.seeds, timeout=30) as client, areg.Client(cluster.seeds, timeout=30) as other:
-            with ThreadPoolExecutor(1) as pool:
-                waiting = pool.submit(client.queue(self.id()).take, wait=30)
-                harness.wait_until(lambda: client._users, 30, "the thread waits")
-                self.assertRaisesRegex(RuntimeError, "another thread", client.get, self.id())
-                self.assertRaisesRegex(RuntimeError, "another thread", client.close)
-                other.queue(self.id()).push(b"job")
-            waiting.result().finish()
-
     def test_a_forked_child_cannot_end_the_lease_of_its_parent(self) -> None:
         with areg.Client(cluster.seeds, timeout=30) as client, client.lock(self.id(), lease=6, auto_renew=True) as lock:
             if not (child := os.fork()):

@@ -680,6 +680,20 @@ class Blocking(unittest.TestCase):
         self.assertTrue(lock.lost.is_set(), "the loss of the next hold is reported")
 
 
+class Shared(Blocking):
+    """Threads have met in the client, so it waits in another way."""
+
+    def new_client(self, pool: str | None = None) -> Any:
+        client = areg.Client(cluster.seeds, pool=pool, timeout=SECONDS, cache=1 << 20, hubs=2)
+        client._first._is_shared = True
+        return client
+
+    def uses(self) -> Iterator[tuple[str, str, Case, bool]]:
+        """Other calls wait like these."""
+        names = "read", "update", "transact", "close", "acquire", "commit", "__next__", "result", "done"
+        return (use for use in super().uses() if IS_SLOW or use[1] in names)
+
+
 class Async(Blocking):
     is_async = True
 

@@ -293,7 +293,7 @@ class Commits(WithClient):
                 self.assertEqual(warning.category, RuntimeWarning)
                 self.assertIn("was dropped without a commit", str(warning.message))
                 self.warnings.clear()
-        self.assertEqual(self.client._lasting, set())
+        self.assertEqual(self.client._first._lasting, set())
         unraisable.assert_not_called()
 
     def test_a_file_that_was_aborted_or_has_failed_is_dropped_without_a_warning(self):
@@ -391,14 +391,6 @@ class Commits(WithClient):
         barrier = threading.Barrier(3)
         with ThreadPoolExecutor(3) as pool:
             self.assertEqual(list(pool.map(work, range(3))), [True] * 3)
-
-    def test_a_file_is_refused_while_another_thread_uses_its_client(self):
-        reader = self.client.open(self.name)
-        with ThreadPoolExecutor(1) as pool, outage():
-            waiting = pool.submit(self.client.stat_object, self.name)
-            harness.wait_until(lambda: self.client._users, 30, "the thread waits")
-            self.assertRaisesRegex(RuntimeError, "another thread", reader.read)
-        self.assertEqual((waiting.result().size, reader.read()), (3, b"old"))
 
 
 class ListingsAndUploads(WithClient):
