@@ -117,6 +117,14 @@ class Sharing(WithThreads):
             with client.lock(self.key, lease=SECONDS, auto_renew=True):  # Its thread also works for the hub.
                 self.together(8, lambda number: [client.stat(self.key) for _ in range(10 * number)])
 
+    def test_the_thread_that_works_for_all_hands_that_on_when_its_call_ends(self):
+        client, other, keys = self.connect(), self.connect(), [f"{self.key}/{number}" for number in range(3)]
+        with mock.patch.multiple(areg._driver, SIGNAL_WAIT_MS=10_000 * SECONDS, _STALL_SECONDS=math.inf):
+            waits = [self.waiting(client, client.wait_change, key, None) for key in keys]
+            for key, wait in zip(keys, waits):
+                other[key] = b"value"
+                self.assertEqual(wait.result(SECONDS).data, b"value")
+
     def test_the_writes_of_threads_that_take_turns_keep_their_order(self):
         client = self.connect()
         writes = [in_new_thread(client.begin_put, self.key, b"%d" % number) for number in range(20)]
