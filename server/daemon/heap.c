@@ -4,12 +4,19 @@
 
 #include <malloc.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE 25 /* since Linux 6.1 */
+#endif
+
 enum {
+    STREAM_BYTES_MIN = 16 << 20, /* of puts in a second */
     KEPT_BYTES_MAX = 256 << 20,
     MMAP_THRESHOLD_BYTES_MAX = 32 << 20, /* malloc refuses a larger one */
     HUGE_PAGE_BYTES = 2 << 20,
@@ -42,6 +49,17 @@ static void ask_for_huge_pages(void)
     madvise((void *)begin, huge_end - begin, MADV_HUGEPAGE); /* if it fails, small pages work, too */
 }
 
+/* MADV_COLLAPSE ignores this setting, so it must be read. */
+static bool allows_huge_pages(void)
+{
+    char text[64];
+    FILE *file = fopen("/sys/kernel/mm/transparent_hugepage/enabled", "re");
+    const bool is_allowed = file && fgets(text, sizeof text, file) && !strstr(text, "[never]");
+    if (file)
+        fclose(file);
+    return is_allowed;
+}
+
 static bool is_limited(int resource)
 {
     struct rlimit limit;
@@ -58,16 +76,32 @@ void heap_tune(struct heap *heap, uint64_t memory_bytes)
     mallopt(M_TRIM_THRESHOLD, kept_bytes + HUGE_PAGE_BYTES);
     /* All threads share one heap, so each can reuse the memory that another one has freed. */
     mallopt(M_ARENA_MAX, 1);
+    const uintptr_t begin = allows_huge_pages() ? (uintptr_t)sbrk(0) - mallinfo2().arena : 0;
     ask_for_huge_pages();
-    *heap = (struct heap){.kept_bytes = (size_t)kept_bytes, .idle_meter = idle_meter_begin()};
+    *heap = (struct heap){.kept_bytes = (size_t)kept_bytes, .idle_meter = idle_meter_begin(), .begin = begin};
+}
+
+/*
+ * A trim breaks huge pages into small ones, and the kernel takes minutes to join them again. Until then, a disk that
+ * takes few runs of memory in one request needs many requests for each fragment. Untouched memory stays untouched.
+ */
+static void restore_huge_pages(const struct heap *heap)
+{
+    const uintptr_t begin = (heap->begin + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    const uintptr_t end = (uintptr_t)sbrk(0) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    for (uintptr_t at = begin; heap->begin != 0 && at < end; at += HUGE_PAGE_BYTES)
+        madvise((void *)at, HUGE_PAGE_BYTES, MADV_COLLAPSE); /* if it fails, small pages work, too */
 }
 
 /*
  * free() shrinks the heap only at its end, so one small block there would keep all memory of the largest load. A trim
  * also returns the gaps. But it blocks malloc(), and a load would need the pages again, so only an idle host trims.
  */
-void heap_trim_if_idle(struct heap *heap)
+void heap_tend(struct heap *heap, uint64_t put_bytes)
 {
+    if (put_bytes - heap->put_bytes >= STREAM_BYTES_MIN)
+        restore_huge_pages(heap);
+    heap->put_bytes = put_bytes;
     if (idle_meter_was_idle(&heap->idle_meter)) {
         buffer_keep_freed(0);
         malloc_trim(0);

@@ -414,6 +414,14 @@ static bool has_lost_disk(struct host_program *program)
     return true;
 }
 
+static uint64_t put_bytes_of(const struct host_program *program)
+{
+    struct replica_counters counters = {0};
+    if (program->host.replica)
+        replica_counters(program->host.replica, &counters);
+    return counters.put_bytes;
+}
+
 /** Say when the host is ready, and handle signals until one stops it. */
 static enum exit_code await_signals(struct host_program *program, const sigset_t *awaited)
 {
@@ -431,7 +439,7 @@ static enum exit_code await_signals(struct host_program *program, const sigset_t
             has_said = true;
             end_first_start(program);
         }
-        heap_trim_if_idle(&program->heap);
+        heap_tend(&program->heap, put_bytes_of(program));
         const int number = sigtimedwait(awaited, NULL, has_said ? &watch_time : &poll_time);
         if (number < 0 && has_said && has_lost_disk(program))
             return EXIT_CODE_ERROR;
