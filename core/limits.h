@@ -106,7 +106,7 @@ enum {
     LINK_CLOG_BYTES = 8 << 20,
     /* Peers that one host tracks; above this, it evicts the peer that has been silent longest. */
     PEER_COUNT_MAX = 4096,
-    /* Requests for fragments that wait on one host for memory for their replies; further ones are dropped. */
+    /* Reads that wait in one queue of a host, for memory or for a reader; further ones are dropped. */
     PARKED_READ_COUNT_MAX = 1 << 16,
     /* The kernel closes a connection after this long without an acknowledgement, or with a full receive window. */
     TCP_UNCONFIRMED_MS_MAX = 20000,

@@ -1,10 +1,11 @@
 /*
  * A simulated host: its process, its disk, and the driver for its replica. Like aregd, it answers read-only requests
- * immediately from committed state, batches mutating requests, and replies to them after the commit.
+ * from committed state (reads.c), batches mutating requests, and replies to them after the commit.
  */
 #include "sim/inside.h"
 
 #include "server/replica/note.h"
+#include "sim/reads.h"
 #include "sim/subjects/watch_hosts.h"
 
 #include <stdlib.h>
@@ -172,32 +173,6 @@ static void drop_jobs(struct sim_host *host)
 }
 
 /* ---------------------------------------------------------------- replies */
-
-static void answer_read(struct sim *sim, const struct request *request, const struct sim_caller *to)
-{
-    const uint32_t host_index = to->host_index;
-    const struct sim_host *host = &sim->hosts[host_index];
-    struct reply reply;
-    if (request->kind == MESSAGE_GET_DATA && connection_is_clogged(sim, to)) {
-        reply = reply_for(request, REPLY_BUSY);
-        connection_answer(sim, to, &reply);
-        return;
-    }
-    struct store_txn *txn = host_begin(host, STORE_READ);
-    CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
-    if (request->kind == MESSAGE_RESCUE)
-        heartbeats_take_roll_call(sim, host_index, txn, request, &reply);
-    watch_told(sim, host_index, watch_answer(sim, host_index, txn, request, &reply));
-    losses_watch_reply(sim, &reply);
-    connection_answer(sim, to, &reply);
-    if (request->kind == MESSAGE_GET_DATA && process_counts_costs(sim, to->client_index))
-        sim->report->payload_bytes_answered += reply.payload.bytes;
-    slice_unref(&reply.payload);
-    store_abort(txn);
-    struct request note;
-    if (sim->options.repairs == SIM_REPAIRS_ON && replica_damage_note(request, &reply, &note))
-        host_queue_note(sim, host_index, &note);
-}
 
 static bool answer_held(struct sim *sim, const struct request *request, const struct sim_caller *to)
 {
@@ -574,7 +549,7 @@ void host_receive(struct sim *sim, const struct sim_caller *from, struct packet 
         if (request.kind == MESSAGE_WATCH)
             watch_hosts_take(sim, from, &request);
         else if (message_is_read_only(request.kind))
-            answer_read(sim, &request, from);
+            reads_take(sim, from, &request, packet->header);
         else if (!answer_claim(sim, &request, from) && admit_write(sim, from, &request, write_count))
             writes[write_count++] = request;
     }
@@ -635,6 +610,7 @@ static void end_process(struct sim *sim, struct sim_host *host)
     if (host->tasks)
         tasks_status(host->tasks, TASK_LANE_MAIN, &status);
     sim->report->rebuilt_count += status.counters.fragment_count;
+    reads_drop(host);
     tasks_destroy(host->tasks);
     host->tasks = NULL;
     watchers_destroy(host->watchers, NULL);

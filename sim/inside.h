@@ -6,6 +6,7 @@
  *   network.c       packets in flight and network faults
  *   connection.c    the links at both ends of each connection
  *   host.c          a host: its disk, its writer, its process
+ *   reads.c         its answers to reads, some of which come late
  *   reports.c       its answers to the direct requests of procedures
  *   batches.c       the choice of a host's batch, and Q1 and Q2
  *   addresses.c     the addresses of hosts, and their moves
@@ -108,6 +109,7 @@ enum event_kind {
     EVENT_HOST_WAKE,    /* a: host */
     EVENT_CLIENT_WAKE,  /* a: client, b: its life, c: the number of its timer, or 0 */
     EVENT_COMMIT,       /* a: host, b: its life; the commit finishes */
+    EVENT_READ,         /* a: host, b: the number of a late read, whose next step is due */
     EVENT_SUBMIT,       /* a: client, b: its life; the client may start an operation */
     EVENT_CANCEL,       /* a: client, b: its life, c: the operation to cancel if it is still running */
     EVENT_CONNECTION,   /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
@@ -343,6 +345,7 @@ struct sim_host {
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
+    struct late_read *late_reads;
     struct write_queue jobs;
     uint64_t batch_begin_ns; /* by its clock */
     /* The batch that the disk is working on. */

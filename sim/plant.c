@@ -427,6 +427,9 @@ static const struct plant_info plants[] = {
                                       .has_own_test = true},
     [PLANT_ADOPTS_A_HANDOFF] = {"adopts-a-handoff", "a host adopts a handoff in place of its own fragment",
                                 .has_own_test = true},
+    [PLANT_FETCHED_OTHER_FRAGMENT] = {"fetched-other-fragment",
+                                      "a host takes a fetched fragment for the one that has replaced it",
+                                      .needs_late_reads = true, .has_own_test = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

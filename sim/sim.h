@@ -148,6 +148,7 @@ struct sim_options {
     enum sim_call_use calls;
     enum sim_call_use watchers;     /* some clients watch keys (sim/subjects/watching.h), in any pool */
     enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/subjects/transactions.h) */
+    enum sim_call_use late_reads;   /* with FAULT_DISK, hosts answer half of the reads late (sim/reads.h) */
     bool has_early_holds;           /* half of the calls ask for holds before they have lost a try */
     bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/subjects/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
@@ -347,6 +348,7 @@ struct sim_report {
     struct sim_outcomes reads;
     struct sim_outcomes writes;
     uint64_t fault_counts[FAULT_COUNT];
+    uint64_t late_read_count;
     uint64_t packet_count;
     /* Network traffic, excluding packets between a host and its own agent. */
     uint64_t network_packet_count;
@@ -405,6 +407,7 @@ struct plant_info {
     bool needs_instants;        /* it shows only in a consistent export */
     bool needs_tolerance;       /* it shows only in the tolerance that `status` reports */
     bool needs_machines;        /* it shows only in a run with machines */
+    bool needs_late_reads;      /* it shows only if reads are answered late */
     bool has_own_test;          /* the tests of its feature find it */
     enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };

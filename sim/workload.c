@@ -126,8 +126,9 @@ static size_t draw_value_bytes(struct sim *sim)
     const uint64_t bytes_max = sim->options.value_bytes_max;
     if (random_below(&sim->random, 4) == 0)
         return random_below(&sim->random, 10);
-    /* A change shares only fragments above 2 KiB, so some runs with changes have mostly such values. */
-    if (sim->options.reconfigurer_count > 0 && sim->options.seed % 4 == 0)
+    /* Only fragments above 2 KiB are shared in a change, or fetched by a reader. So some runs have mostly such values.
+     */
+    if ((sim->options.reconfigurer_count > 0 && sim->options.seed % 4 == 0) || sim->options.late_reads == SIM_CALLS_ON)
         return draw_between(sim, 0, bytes_max < 16384 ? bytes_max : 16384);
     return random_below(&sim->random, 8) ? draw_scale(sim, 1, bytes_max < 4096 ? bytes_max : 4096)
                                          : draw_scale(sim, 1, bytes_max);

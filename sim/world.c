@@ -2,6 +2,7 @@
  * The simulated world: random numbers, virtual time, the event loop, and creation from the options and the seed.
  */
 #include "sim/inside.h"
+#include "sim/reads.h"
 #include "sim/study/layout.h"
 
 #include <stdlib.h>
@@ -74,6 +75,7 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
     case EVENT_HOST_WAKE:
     case EVENT_FENCE_WAKE:
     case EVENT_COMMIT:
+    case EVENT_READ:
         return sim->hosts[event->a].paused_until_ns;
     case EVENT_CLIENT_WAKE:
     case EVENT_SUBMIT:
@@ -112,6 +114,9 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_COMMIT:
         if (sim->hosts[event->a].life == event->b && sim->hosts[event->a].txn && !hardware_holds_commit(sim, event->a))
             host_commit(sim, event->a);
+        break;
+    case EVENT_READ:
+        reads_go_on(sim, event->a, event->b);
         break;
     case EVENT_SUBMIT:
         if (sim->clients[event->a].life == event->b)
@@ -359,9 +364,20 @@ static void draw_objects(struct sim_options *options)
         options->op_count = 100 + (unsigned)random_below(&random, 300);
 }
 
+/* Late reads matter most for fragments outside their records. */
+static void draw_late_reads(struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x6c617465)};
+    if (options->late_reads == SIM_CALLS_ANY)
+        options->late_reads = random_below(&random, 6) == 0 ? SIM_CALLS_ON : SIM_CALLS_OFF;
+    if (options->late_reads == SIM_CALLS_ON && options->value_bytes_max == 0)
+        options->value_bytes_max = 16 << 10;
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
+    draw_late_reads(options);
     draw_objects(options);
     draw_transactions(options);
     options->pool = draw_pool(options);
@@ -389,6 +405,8 @@ static void draw_options(struct sim *sim)
         options->faults =
             draw_restores(options, (uint32_t)random_next(&sim->random) & FAULTS_ALL) |
             (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
+    if (options->late_reads == SIM_CALLS_ON && !options->has_faults)
+        options->faults |= UINT32_C(1) << FAULT_DISK;
     if (sim_has_map(sim) && !options->objects)
         options->faults |= UINT32_C(1) << FAULT_RECONFIG;
     if (options->has_disaster)

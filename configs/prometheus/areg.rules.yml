@@ -251,7 +251,7 @@ groups:
         annotations:
           summary: Member {{ $labels.member }} of cluster {{ $labels.cluster }} is stalled
           description: >-
-            A commit hangs, so it stores nothing. Check its disk; if the disk has failed, stop the host and replace
+            A commit or a read hangs. Check its disk; if the disk has failed, stop the host and replace
             it.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#stalled
 

@@ -3,6 +3,7 @@
 
 #include "core/base/check.h"
 #include "core/base/counted.h"
+#include "core/limits.h"
 
 #include <sanitizer/asan_interface.h>
 #include <stdatomic.h>
@@ -140,11 +141,13 @@ struct buffer *buffer_create(size_t bytes)
     const size_t padded_bytes = bytes + padding_bytes(bytes);
     struct buffer *buffer = find_kept(padded_bytes);
     const size_t room_bytes = buffer ? buffer->room_bytes : round_up(padded_bytes);
+    /* A large fragment can then be read from the disk, or written to it, past the page cache. */
+    const size_t alignment = room_bytes > PIECE_BYTES_MAX ? DIRECT_ALIGNMENT_BYTES : BUFFER_ALIGNMENT;
     if (!buffer) /* aligned_alloc() is several times slower, because it bypasses the thread's cache. */
-        buffer = malloc(sizeof *buffer + BUFFER_ALIGNMENT - 1 + room_bytes);
+        buffer = malloc(sizeof *buffer + alignment - 1 + room_bytes);
     if (!buffer)
         return NULL;
-    const size_t head_bytes = round_up((uintptr_t)(buffer + 1)) - (uintptr_t)buffer;
+    const size_t head_bytes = sizeof *buffer + (-(uintptr_t)(buffer + 1) & (alignment - 1));
     *buffer = (struct buffer){.memory = (uint8_t *)buffer + head_bytes, .bytes = bytes, .room_bytes = room_bytes};
     memset(buffer->memory + bytes, 0, padding_bytes(bytes));
     atomic_init(&buffer->reference_count, 1);

@@ -53,6 +53,7 @@ struct sim_flags {
     bool has_machines;
     bool has_calls;
     bool has_watchers;
+    bool has_late_reads;
     bool has_roles;
     bool has_restores;
     bool has_repairs;
@@ -162,6 +163,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
     options->has_sessions = may_watch;
+    options->late_reads = flags->has_late_reads ? SIM_CALLS_ON : is_narrowed ? SIM_CALLS_OFF : SIM_CALLS_ANY;
     options->objects = flags->has_objects ? SIM_OBJECTS_ANY : SIM_OBJECTS_OFF;
     return true;
 }
@@ -203,6 +205,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fputs(" --machines", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
+    if (flags->has_late_reads)
+        fputs(" --late-reads", to);
     fprintf(to, "%s%s%s%s%s%s\n",
             flags->has_calls                                ? " --calls"
             : flags->is_decided && !flags->has_transactions ? " --decided"
@@ -360,6 +364,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.has_sessions = campaign.sim.has_backups = campaign.sim.has_instants = campaign.sim.has_tolerance =
         false;
     campaign.sim.has_machines = false;
+    campaign.sim.late_reads = plant_info(plant)->needs_late_reads ? SIM_CALLS_ON : SIM_CALLS_OFF;
     campaign.sim.objects = SIM_OBJECTS_OFF;
     campaign.sim.map = flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
@@ -522,7 +527,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
            flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
            flags->has_objects || flags->has_backups || flags->has_instants || flags->has_tolerance ||
-           flags->has_machines;
+           flags->has_machines || flags->has_late_reads;
 }
 
 static void add_needs_of(const struct plant_info *plant, struct sim_options *options)
@@ -534,6 +539,8 @@ static void add_needs_of(const struct plant_info *plant, struct sim_options *opt
     if (plant->needs_calls)
         options->calls = SIM_CALLS_ON;
     options->has_sessions |= plant->needs_sessions;
+    if (plant->needs_late_reads)
+        options->late_reads = SIM_CALLS_ON;
     if (plant->needs_watchers)
         options->watchers = SIM_CALLS_ON;
     if (plant->needs_ttls || plant->needs_transactions)
@@ -627,6 +634,8 @@ static enum exit_code run_sim(struct call *call)
          0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run without objects",
          0, 0},
+        {"late-reads", 0, FLAG_SWITCH, &flags.has_late_reads, NULL,
+         "let hosts answer half of the reads late, with the class disk", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},

@@ -232,6 +232,8 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_disasters(&report->disasters, to);
     if (report->rebuilt_count > 0)
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
+    if (report->late_read_count > 0)
+        fprintf(to, "readers   late replies %" PRIu64 "\n", report->late_read_count);
     if (report->handoff_count > 0)
         fprintf(to, "handoffs  stored %" PRIu64 "\n", report->handoff_count);
     if (copies->fenced + copies->unnoticed > 0)

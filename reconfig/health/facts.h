@@ -13,7 +13,7 @@ enum { UNHEARD_MS = 2 * GREETING_INTERVAL_MS + 1000 };
 
 /** All zero for a host that has sent no status: nothing speaks against it. */
 struct host_facts {
-    bool is_stalled;   /* a commit hangs, so it acknowledges no writes */
+    bool is_stalled;   /* a commit or a read hangs */
     bool has_repaired; /* set by the caller: a repair has just ended, so missing fragments count at once */
     bool is_settled;   /* it has run for long enough to have greeted its peers, and to be greeted */
     uint64_t unheard[DEALER_COUNT_MAX / 64]; /* a bit for each host of the list */

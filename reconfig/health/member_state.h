@@ -8,7 +8,7 @@
 enum member_state {
     MEMBER_UNASKED, /* the rebalancer has not greeted it yet */
     MEMBER_UP,
-    MEMBER_STALLED, /* it would serve, but a commit hangs */
+    MEMBER_STALLED, /* it would serve, but a commit or a read hangs */
     MEMBER_DOWN,
     MEMBER_STRANGER, /* another id answers at its address */
     MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */

@@ -50,6 +50,7 @@ struct host {
     struct allow_list *first_list;        /* merged with the file */
     atomic_bool has_lost_data;            /* others know another incarnation of it; set by the task runner */
     atomic_uint_least64_t batch_begun_ns; /* of the writer's present batch; 0: it has none */
+    _Atomic uint64_t read_begun_ns;       /* of the oldest read that a reader makes now; 0: there is none */
     /* Results of the heartbeat, like `fence_state`. */
     atomic_bool is_confirmed; /* its allow-list; always true without a key */
     atomic_bool is_outvoted;  /* most of its peers have another cluster file */
@@ -102,10 +103,12 @@ static inline bool host_may_serve(const struct host *host)
     return host_fence_state(host) == FENCE_NONE;
 }
 
-/** Any thread: for how long the writer has been busy with one batch; 0: it waits for one. */
+/** Any thread: for how long the writer has been busy with one batch, or a reader with one read; 0: they all wait. */
 static inline uint64_t host_batch_age_ns(const struct host *host)
 {
-    const uint64_t begun_ns = atomic_load(&host->batch_begun_ns);
+    const uint64_t batch_ns = atomic_load(&host->batch_begun_ns);
+    const uint64_t read_ns = atomic_load(&host->read_begun_ns);
+    const uint64_t begun_ns = batch_ns == 0 || (read_ns != 0 && read_ns < batch_ns) ? read_ns : batch_ns;
     return begun_ns ? clock_now_ns() - begun_ns : 0;
 }
 

@@ -20,7 +20,7 @@
 
 /** What the network thread has counted. */
 struct service_figures {
-    uint64_t read_count, get_count, read_failed_count, write_count, settle_count;
+    uint64_t read_count, get_count, fetch_count, read_failed_count, write_count, settle_count;
     uint64_t busy_count, held_count, confirm_dropped_count, malformed_count, version_count, unsupported_count;
     struct latency reads, writes;
 };
@@ -219,7 +219,7 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_RECENT_COMMIT_US, "us", recent_commit_us, "median time of a commit in the last 20 seconds that had "
         "one; `null`: fewer than 6 seconds of the last minute had one; since 0.4.0"),
     GAUGE(FIGURE_BATCH_AGE_US, "us", batch_age_us,
-        "time that the present transaction has taken so far; it grows while the disk hangs; since 0.2.0"),
+        "time that the present commit or the oldest read has taken so far; it grows while the disk hangs; since 0.2.0"),
     HISTOGRAM(FIGURE_COMMIT_US, writer.commits, "time of a commit; since 0.2.0"),
     COUNTER("writer.full", "", writer.full_count, "requests that reached the writer and were refused for lack of "
         "space. This may stay 0 on a full host, since writes ask before: watch `replica.full`"),
@@ -227,6 +227,8 @@ static const struct metric METRICS[] = {
     COUNTER("writer.failed_batches", "", writer.failed_count, "batches dropped for lack of memory; clients retry"),
     COUNTER("service.reads", "", service.read_count, "requests answered without the writer"),
     COUNTER(FIGURE_GETS, "", service.get_count, "reads of registers; part of `service.reads`"),
+    COUNTER("service.fetches", "", service.fetch_count,
+        "reads by the reader threads: of large fragments, and of what the page cache lacks; since 0.4.0"),
     COUNTER("service.reads_failed", "", service.read_failed_count, "failed reads: a corrupt record, or no memory"),
     COUNTER("service.writes", "", service.write_count, "requests handed to the writer"),
     HISTOGRAM(FIGURE_READ_US, service.reads,

@@ -26,6 +26,21 @@ enum { PAUSE_SHARE = 4, PAUSE_SAMPLE_COUNT = 8, PAUSE_WRITE_BYTES_MAX = 16 << 10
 /* The same while other peers wait for memory: the silent peer may be holding it with unread replies. */
 #define STALLED_NS UINT64_C(5000000000)
 
+/** The reads of one peer in one queue. */
+struct parked_list {
+    struct parked_read *first;
+    struct parked_read *last;
+    struct peer *next_peer; /* in the round robin */
+};
+
+/** The peers with reads in one queue. Each is held, and stays there also if it is forgotten. */
+struct round_robin {
+    struct peer *first;
+    struct peer *last;
+    unsigned read_count;
+    bool lacks_room; /* at the last look, all of its peers did */
+};
+
 struct peer {
     unsigned hold_count; /* references from the table, lists and jobs */
     struct peer *next;   /* in its bucket */
@@ -41,9 +56,7 @@ struct peer {
     struct ledger *ledger;  /* its bytes queued in the socket */
     bool is_due;
     struct peer *due_next;
-    struct parked_read *first_parked;
-    struct parked_read **last_parked;
-    struct peer *parked_next; /* the next peer in the round robin */
+    struct parked_list parked[PARK_QUEUE_COUNT];
     struct peer_id id;
 };
 
@@ -58,9 +71,7 @@ struct peers {
     struct peer *oldest;
     struct peer *newest;
     struct peer *due;
-    struct peer *first_parked;
-    struct peer **last_parked;
-    unsigned parked_count; /* reads */
+    struct round_robin parked[PARK_QUEUE_COUNT];
     uint64_t reply_bytes_max;
     atomic_uint_least64_t reply_bytes;
     struct peer *buckets[BUCKET_COUNT];
@@ -75,7 +86,6 @@ struct peers *peers_create(struct tcp_server *server, uint64_t memory_bytes, uin
         return NULL;
     peers->server = server;
     peers->random.state = random_seed;
-    peers->last_parked = &peers->first_parked;
     peers->reply_bytes_max = memory_bytes / 16 * 3;
     /* An incoming value may be in memory twice: as pieces in ZeroMQ, and reassembled. */
     peers->room = room_create(memory_bytes / 4);
@@ -118,21 +128,12 @@ static void leave_ages(struct peers *peers, struct peer *peer)
     *(peer->newer ? &peer->newer->older : &peers->newest) = peer->older;
 }
 
-static struct parked_read *take_parked(struct peers *peers, struct peer *peer)
+static struct parked_read *take_parked(struct peers *peers, enum park_queue queue, struct peer *peer)
 {
-    struct parked_read *read = peer->first_parked;
-    peer->first_parked = read->next;
-    if (!peer->first_parked)
-        peer->last_parked = &peer->first_parked;
-    peers->parked_count--;
+    struct parked_read *read = peer->parked[queue].first;
+    peer->parked[queue].first = read->next;
+    peers->parked[queue].read_count--;
     return read;
-}
-
-void parked_read_end(struct peer *peer, struct parked_read *read)
-{
-    link_work_end(peer->link, read->turn, 1);
-    slice_unref(&read->header);
-    free(read);
 }
 
 static void forget(struct peers *peers, struct peer *peer)
@@ -144,8 +145,9 @@ static void forget(struct peers *peers, struct peer *peer)
         link = &(*link)->next;
     *link = peer->next;
     leave_ages(peers, peer);
-    while (peer->first_parked)
-        parked_read_end(peer, take_parked(peers, peer));
+    for (enum park_queue queue = 0; queue < PARK_QUEUE_COUNT; queue++)
+        while (peer->parked[queue].first)
+            parked_read_destroy(take_parked(peers, queue, peer));
     link_destroy(peer->link);
     peer->link = NULL;
     peers->count--;
@@ -170,7 +172,6 @@ static struct peer *add_peer(struct peers *peers, const struct peer_id *id, uint
     struct peer **bucket = bucket_of(peers, id);
     peer->id = *id;
     peer->shard = UINT32_MAX;
-    peer->last_parked = &peer->first_parked;
     peer->next = *bucket;
     *bucket = peer;
     enter_newest(peers, peer);
@@ -244,6 +245,12 @@ static uint64_t used_reply_bytes(const struct peers *peers)
     return atomic_load(&peers->reply_bytes) + tcp_server_sealed_bytes(peers->server);
 }
 
+static bool reads_lack_room(const struct peers *peers)
+{
+    return peers_have_parked(peers) || peers->parked[PARK_SMALL_READER].lacks_room ||
+           peers->parked[PARK_LARGE_READER].lacks_room;
+}
+
 void peers_note_due(struct peers *peers, struct peer *peer)
 {
     if (peer->is_due)
@@ -273,7 +280,7 @@ void peers_send(struct peers *peers, uint64_t now_ns)
         send_due(peers, peer, now_ns);
         peer_release(peer);
     }
-    if (peers->parked_count > 0 && used_reply_bytes(peers) >= peers->reply_bytes_max / 2)
+    if (reads_lack_room(peers) && used_reply_bytes(peers) >= peers->reply_bytes_max / 2)
         while (peers->oldest && peers->oldest->heard_ns + STALLED_NS < now_ns)
             forget(peers, peers->oldest);
 }
@@ -303,17 +310,22 @@ void peers_hint(struct peers *peers, uint64_t now_ns, const struct config_snapsh
 /* A peer may use 1/SHARE of the free memory for replies, so that many stalled peers still leave some for others. */
 enum { SHARE = 8 };
 
-bool peers_have_room(const struct peers *peers, const struct peer *peer)
+uint64_t peers_reply_bytes_max(const struct peers *peers)
 {
-    const uint64_t used_bytes = used_reply_bytes(peers);
+    return peers->reply_bytes_max;
+}
+
+static bool has_room(const struct peers *peers, const struct peer *peer, uint64_t reserved_bytes)
+{
+    const uint64_t used_bytes = used_reply_bytes(peers) + reserved_bytes;
     const uint64_t socket_bytes = tcp_server_queued_bytes(peers->server, &peer->id, peer->ledger);
     const uint64_t own_bytes = link_queued_bytes(peer->link) + socket_bytes;
     return own_bytes < LINK_CLOG_BYTES && used_bytes + SHARE * own_bytes < peers->reply_bytes_max;
 }
 
-bool peers_have_parked(const struct peers *peers)
+bool peers_have_room(const struct peers *peers, const struct peer *peer)
 {
-    return peers->parked_count > 0;
+    return has_room(peers, peer, 0);
 }
 
 /** Wraps a payload, to subtract it from `reply_bytes` when it is released. */
@@ -349,61 +361,95 @@ void peers_count_reply(struct peers *peers, struct slice *payload)
     *payload = slice_of(buffer, 0, payload->bytes);
 }
 
-static void enter_parked(struct peers *peers, struct peer *peer)
-{
-    peer->parked_next = NULL;
-    *peers->last_parked = peer;
-    peers->last_parked = &peer->parked_next;
-}
+/* ---------------------------------------------------------------- parked reads */
 
-bool peers_park(struct peers *peers, struct peer *peer, struct slice header, const struct request *request)
+struct parked_read *parked_read_create(struct peer *from, struct slice header, const struct request *request,
+                                       uint64_t now_ns)
 {
-    struct parked_read *read = peers->parked_count < PARKED_READ_COUNT_MAX ? malloc(sizeof *read) : NULL;
+    struct parked_read *read = malloc(sizeof *read);
     if (!read)
-        return false;
-    *read =
-        (struct parked_read){.turn = link_work_begin(peer->link, 1), .header = slice_ref(header), .request = *request};
-    if (!peer->first_parked) {
-        enter_parked(peers, peer);
-        peer_hold(peer);
-    }
-    *peer->last_parked = read;
-    peer->last_parked = &read->next;
-    peers->parked_count++;
-    return true;
+        return NULL;
+    *read = (struct parked_read){.from = from,
+                                 .turn = link_work_begin(from->link, 1),
+                                 .header = slice_ref(header),
+                                 .request = *request,
+                                 .arrived_ns = now_ns};
+    peer_hold(from);
+    return read;
 }
 
-struct parked_read *peers_next_parked(struct peers *peers, struct peer **peer)
+void parked_read_destroy(struct parked_read *read)
 {
+    if (read->from->link)
+        link_work_end(read->from->link, read->turn, 1);
+    peer_release(read->from);
+    slice_unref(&read->header);
+    slice_unref(&read->fetch.fragment);
+    free(read);
+}
+
+static void enter_round(struct peers *peers, enum park_queue queue, struct peer *peer)
+{
+    struct round_robin *round = &peers->parked[queue];
+    peer->parked[queue].next_peer = NULL;
+    *(round->first ? &round->last->parked[queue].next_peer : &round->first) = peer;
+    round->last = peer;
+}
+
+void peers_park(struct peers *peers, enum park_queue queue, struct parked_read *read)
+{
+    struct parked_list *list = &read->from->parked[queue];
+    if (peers->parked[queue].read_count >= PARKED_READ_COUNT_MAX) {
+        parked_read_destroy(read);
+        return;
+    }
+    if (!list->first) {
+        enter_round(peers, queue, read->from);
+        peer_hold(read->from);
+    }
+    read->next = NULL;
+    read->queue = queue;
+    *(list->first ? &list->last->next : &list->first) = read;
+    list->last = read;
+    peers->parked[queue].read_count++;
+}
+
+struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue, uint64_t reserved_bytes)
+{
+    struct round_robin *round = &peers->parked[queue];
     const struct peer *passed = NULL; /* the first peer skipped; stop on reaching it again */
-    while (peers->first_parked && peers->first_parked != passed) {
-        struct peer *first = peers->first_parked;
-        peers->first_parked = first->parked_next;
-        if (!peers->first_parked)
-            peers->last_parked = &peers->first_parked;
+    round->lacks_room = false;
+    while (round->first && round->first != passed) {
+        struct peer *first = round->first;
+        round->first = first->parked[queue].next_peer;
         if (!first->link) {
             peer_release(first);
             continue;
         }
-        if (!peers_have_room(peers, first)) {
-            enter_parked(peers, first);
+        if (!has_room(peers, first, reserved_bytes)) {
+            enter_round(peers, queue, first);
             passed = passed ? passed : first;
             continue;
         }
-        struct parked_read *read = take_parked(peers, first);
-        if (first->first_parked)
-            enter_parked(peers, first);
+        struct parked_read *read = take_parked(peers, queue, first);
+        if (first->parked[queue].first)
+            enter_round(peers, queue, first);
         else
             peer_release(first);
-        *peer = first;
         return read;
     }
+    round->lacks_room = passed != NULL;
     return NULL;
+}
+
+bool peers_have_parked(const struct peers *peers)
+{
+    return peers->parked[PARK_MEMORY].read_count > 0;
 }
 
 bool peers_are_waiting(const struct peers *peers)
 {
-    return peers->parked_count > 0 || room_wake_ns(peers->room) != UINT64_MAX;
+    return reads_lack_room(peers) || room_wake_ns(peers->room) != UINT64_MAX;
 }
 
 void peers_destroy(struct peers *peers)
@@ -412,9 +458,9 @@ void peers_destroy(struct peers *peers)
         return;
     while (peers->oldest)
         forget(peers, peers->oldest);
-    struct peer *peer;
-    struct parked_read *read = peers_next_parked(peers, &peer);
-    CHECK(!read && !peers->due && atomic_load(&peers->reply_bytes) == 0);
+    for (enum park_queue queue = 0; queue < PARK_QUEUE_COUNT; queue++)
+        CHECK(!peers_next_parked(peers, queue, 0)); /* This releases the forgotten peers. */
+    CHECK(!peers->due && atomic_load(&peers->reply_bytes) == 0);
     room_destroy(peers->room);
     free(peers);
 }

@@ -1,6 +1,6 @@
 /*
- * The peers connected to this host: each one's link, and its "parked" reads, which wait for memory for their replies.
- * Used only by the network thread, or by the writer while it has borrowed the server.
+ * The peers connected to this host: each one's link, and its "parked" reads, which wait for memory or for a reader.
+ * Used only by the network thread, or by another thread while that has borrowed the server.
  *
  * ZeroMQ does not report closed connections. So a peer is forgotten when sending to it fails, or when it has long been
  * silent and others need its resources. A peer that is still alive notices this and resends its requests.
@@ -56,25 +56,39 @@ void peer_release(struct peer *peer);
 
 /* ---------------------------------------------------------------- replies with fragments */
 
+/** The memory for all replies. */
+uint64_t peers_reply_bytes_max(const struct peers *peers);
 /** Whether there is memory for another reply with a fragment to this peer. */
 bool peers_have_room(const struct peers *peers, const struct peer *peer);
 /** Count a payload until its last reference is dropped; takes over the reference. */
 void peers_count_reply(struct peers *peers, struct slice *payload);
 
-/** A request that waits for room, and the header that it was read from. */
+/** What a parked read waits for. In each queue, peers take turns, and only those that have room for a reply. */
+enum park_queue { PARK_MEMORY, PARK_SMALL_READER, PARK_LARGE_READER, PARK_QUEUE_COUNT };
+
+/** A request that is answered later, and the header that it was read from. */
 struct parked_read {
     struct parked_read *next;
+    struct peer *from;   /* held */
     unsigned turn;       /* of the link */
     struct slice header; /* counted */
     struct request request;
+    uint64_t arrived_ns;
+    enum park_queue queue; /* the last one */
+    struct fragment_fetch fetch;
+    bool has_faulted; /* a reader has waited for the index */
 };
-/** Park a request of the last packet. False: too many are parked, or there is no memory. */
-bool peers_park(struct peers *peers, struct peer *peer, struct slice header, const struct request *request);
-/** The next parked read that has room now, round robin over the peers. Answer it, then call parked_read_end(). */
-struct parked_read *peers_next_parked(struct peers *peers, struct peer **peer);
-void parked_read_end(struct peer *peer, struct parked_read *read);
+/** For a request of the last packet. NULL if out of memory. */
+struct parked_read *parked_read_create(struct peer *from, struct slice header, const struct request *request,
+                                       uint64_t now_ns);
+/** After the reply was posted, or without one. */
+void parked_read_destroy(struct parked_read *read);
+/** Takes the read. If the queue is full, it is dropped, and the client retries. */
+void peers_park(struct peers *peers, enum park_queue queue, struct parked_read *read);
+/** Take the next read of a queue; NULL: none has room, if `reserved_bytes` more count as used. */
+struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue, uint64_t reserved_bytes);
 
-/** Whether any reads are parked. New reads must then queue behind them. */
+/** Whether any reads wait for memory. New reads must then queue behind them. */
 bool peers_have_parked(const struct peers *peers);
 /** Whether a peer waits for room. The caller must then poll, since no packet signals that room is free. */
 bool peers_are_waiting(const struct peers *peers);

@@ -25,7 +25,7 @@ bool readiness_has_lost_data(struct host *host)
 const char *readiness_stall(const struct host *host)
 {
     const bool is_stalled = host_batch_age_ns(host) > STALLED_S * UINT64_C(1000000000);
-    return is_stalled ? "stalled: a commit has taken over 10 s; check the disk" : NULL;
+    return is_stalled ? "stalled: a commit or a read has taken over 10 s; check the disk" : NULL;
 }
 
 const char *readiness_problem(struct host *host)

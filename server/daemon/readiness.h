@@ -9,7 +9,7 @@
 
 /** Any thread: why the host cannot serve, as a static line that begins with a word and a colon; NULL: it can. */
 const char *readiness_problem(struct host *host);
-/** The same, but only for a commit that hangs. That is the one problem which a restart may end. */
+/** The same, but only for a disk that hangs. That is the one problem which a restart may end. */
 const char *readiness_stall(const struct host *host);
 /** Any thread: whether the other members have yet to accept this data directory in a configuration that is in use. */
 bool readiness_is_unregistered(struct host *host);

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/cluster/copies.h"
 #include "core/os/clock.h"
+#include "server/daemon/service_reads.h"
 #include "server/daemon/service_state.h"
 #include "server/replica/guard.h"
 
@@ -10,12 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/*
- * A turn ends after this many packets, or bytes read from the store. Replies are sent at its end, and must not wait
- * behind a flood of requests or large values.
- */
-enum { PACKETS_PER_TURN = 32, READ_BYTES_PER_TURN = 1 << 20 };
-#define TURN_NS_MAX UINT64_C(20000000)
+/* A turn ends after this many packets. Replies are sent at its end, and must not wait behind a flood of requests. */
+enum { PACKETS_PER_TURN = 32 };
 
 /* The polling interval while a peer waits for room. */
 enum { ROOM_WAIT_MS = 10 };
@@ -24,12 +21,6 @@ enum { ROOM_WAIT_MS = 10 };
 enum { LINGER_MS = 1000 };
 
 /* ---------------------------------------------------------------- replies */
-
-/** If the reply cannot be queued, it counts as lost, and the client retries. */
-static void add_reply(struct service *service, struct peer *to, const struct reply *reply)
-{
-    (void)!link_post_reply(peer_link_of(to), service->now_ns, reply);
-}
 
 /** Answer BUSY. Confirmations have no reply, and may be lost. */
 static void answer_busy(struct service *service, struct peer *from, const struct request *request)
@@ -40,7 +31,7 @@ static void answer_busy(struct service *service, struct peer *from, const struct
     }
     const struct reply reply = reply_for(request, REPLY_BUSY);
     service->figures.busy_count++;
-    add_reply(service, from, &reply);
+    service_add_reply(service, from, &reply);
 }
 
 /** A value for which the peer has no room becomes BUSY. */
@@ -49,7 +40,7 @@ static void post_task_reply(struct service *service, const struct job *job)
     struct reply *reply = job->reply;
     if (reply && (reply->payload.bytes == 0 || peers_have_room(service->peers, job->from))) {
         peers_count_reply(service->peers, &reply->payload);
-        add_reply(service, job->from, reply);
+        service_add_reply(service, job->from, reply);
     } else {
         answer_busy(service, job->from, &job->items[0].request);
     }
@@ -101,6 +92,37 @@ static void send_replies(struct service *service)
     peers_send(service->peers, service->now_ns);
 }
 
+static void begin_turn(struct service *service)
+{
+    service->now_ns = clock_now_ns();
+    service->read_bytes = 0;
+    service->prompt_get_count = 0;
+    service_answer_fetched(service);
+}
+
+/** Returns whether parked reads may be left for the next turn. */
+static bool end_turn(struct service *service)
+{
+    const bool has_parked = service_answer_parked(service);
+    /*
+     * Close the snapshot before sending or waiting: while it is open, the store cannot reuse space. Post the writer's
+     * replies only after that, so that a client whose write was acknowledged never reads from an older snapshot.
+     */
+    store_abort(service->txn);
+    service->txn = NULL;
+    service_start_fetches(service);
+    send_replies(service);
+    if (service->prompt_get_count > 0)
+        latency_add(&service->figures.reads, service->prompt_get_count, service->now_ns, clock_now_ns());
+    return has_parked;
+}
+
+/** Whether the network thread must not go on sleeping without a timeout. */
+static bool has_timer(struct service *service)
+{
+    return peers_are_waiting(service->peers) || watch_driver_wait_ms(&service->watches, -1) == 0;
+}
+
 /**
  * On the writer's thread, after a commit. If the network thread sleeps, it has no snapshot open, and the writer sends
  * the replies in its place. It is still woken if it has to stop, or to go on for peers that wait.
@@ -112,120 +134,44 @@ static void send_written(void *arg)
     if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
         service->now_ns = clock_now_ns();
         send_replies(service);
-        must_wake = peers_are_waiting(service->peers) || watch_driver_wait_ms(&service->watches, -1) == 0;
+        must_wake = has_timer(service);
         tcp_server_give_back(service->server);
     }
     if (must_wake)
         tcp_server_wake(service->server);
 }
 
-/* ---------------------------------------------------------------- reading */
-
-static enum areg_error answer_status(struct service *service, struct store_txn *txn, const struct request *request,
-                                     struct reply *reply)
+/** The same on the thread of a reader, which has finished a read. It also gives the readers their next ones. */
+static void send_fetched(void *arg)
 {
-    *reply = reply_for(request, REPLY_OK);
-    reply->payload = service_print_status(service, txn, service->sender_is_admin);
-    return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
-}
-
-static void note_troubles(struct service *service, const struct request *request, const struct reply *reply)
-{
-    struct troubles *troubles = &service->host->troubles;
-    service->figures.read_failed_count += reply->status == REPLY_CORRUPT;
-    if (reply->status == REPLY_OK && request->kind == MESSAGE_GET_TAG && reply->tag.is_full &&
-        request->get_tag.fragment_bytes > 0)
-        troubles_note_no_room(troubles, service->now_ns, service->host->store, request->get_tag.fragment_bytes);
-    struct request note;
-    if (!replica_damage_note(request, reply, &note))
-        return;
-    troubles_note_mark(troubles, service->now_ns, &note);
-    work_queue_offer_note(service->jobs, &note); /* or else the next read or scrub does */
-}
-
-static enum areg_error open_snapshot(struct service *service)
-{
-    return service->txn ? AREG_OK : store_begin(service->host->store, STORE_READ, &service->txn);
-}
-
-static void answer_read(struct service *service, struct peer *from, const struct request *request)
-{
-    struct reply reply;
-    enum areg_error error = open_snapshot(service);
-    if (error == AREG_OK)
-        error = request->kind == MESSAGE_STATUS ? answer_status(service, service->txn, request, &reply)
-                                                : replica_read(service->host->replica, service->txn, request, &reply);
-    if (error == AREG_OK && request->kind == MESSAGE_RESCUE) {
-        heartbeat_take_roll_call(heartbeat_lock(service->heartbeat), clock_now_ns(), service->txn, request, &reply);
-        heartbeat_unlock(service->heartbeat);
+    struct service *service = arg;
+    bool must_wake = true;
+    if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
+        begin_turn(service);
+        must_wake = end_turn(service) || has_timer(service);
+        tcp_server_give_back(service->server);
     }
-    /* The host may have joined the configuration late since the request was admitted. */
-    if (error == AREG_OK && !heartbeat_driver_admits(service->heartbeat, request)) {
-        slice_unref(&reply.payload);
-        reply = fence_refusal(host_fence_state(service->host), request);
-    }
-    if (error == AREG_OK) {
-        service->read_bytes += reply.payload.bytes;
-        peers_count_reply(service->peers, &reply.payload);
-        add_reply(service, from, &reply);
-        slice_unref(&reply.payload);
-        note_troubles(service, request, &reply);
-        service->figures.read_count++;
-        service->figures.get_count += request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAG;
-        return;
-    }
-    if (error == AREG_EIO)
-        host_fail(service->host, "reading from the store", error);
-    /* Most likely there is no memory. Send no reply: the client retries. */
-    service->figures.read_failed_count++;
-    service_complain(service, "a request could not be answered", error);
+    if (must_wake)
+        tcp_server_wake(service->server);
 }
+
+/* ---------------------------------------------------------------- other threads */
 
 /** Most claims are answered at once. The writer gets the requests of a packet together. */
 static void take_write(struct service *service, struct peer *from, const struct request *request)
 {
     struct reply reply;
-    if (request->kind == MESSAGE_CLAIM && open_snapshot(service) == AREG_OK &&
+    if (request->kind == MESSAGE_CLAIM && !service_index_is_cold(service) &&
+        service_open_snapshot(service) == AREG_OK &&
         replica_claim(service->host->replica, service->txn, request, &reply)) {
         peers_note_get_tag(service->peers, from, service->now_ns);
-        add_reply(service, from, &reply);
+        service_add_reply(service, from, &reply);
         service->figures.read_count++;
         return;
     }
     replica_note_queued(service->host->replica, request);
     service->mutating[service->mutating_count++] = *request;
 }
-
-/** Answer a request, or park it if there is no room for the reply or earlier reads are parked. */
-static void take_read(struct service *service, struct peer *from, const struct request *request)
-{
-    const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
-    if (!has_fragment || (!peers_have_parked(service->peers) && peers_have_room(service->peers, from)))
-        answer_read(service, from, request);
-    else
-        (void)!peers_park(service->peers, from, service->packet.header, request); /* or else the client retries */
-}
-
-/** Whether this turn may go on: replies are sent at its end, and clients wait for them. */
-static bool has_time(const struct service *service)
-{
-    return service->read_bytes < READ_BYTES_PER_TURN && clock_now_ns() < service->now_ns + TURN_NS_MAX;
-}
-
-/** Answer parked reads that have room now. Returns whether there may be more. */
-static bool answer_parked(struct service *service)
-{
-    struct peer *from;
-    struct parked_read *read = NULL;
-    while (has_time(service) && (read = peers_next_parked(service->peers, &from))) {
-        answer_read(service, from, &read->request);
-        peers_note_due(service->peers, from);
-        parked_read_end(from, read);
-    }
-    return read != NULL || !has_time(service);
-}
-
-/* ---------------------------------------------------------------- other threads */
 
 /** Queue requests of the present packet as one job. If there is no room, answer BUSY, and return false. */
 static bool hand_over(struct service *service, struct peer *from, struct work_queue *queue,
@@ -274,7 +220,7 @@ static void deny(struct service *service, const struct sender *from, const struc
     if (from->caller)
         refusals_note_denied(service->refusals, service->now_ns, denial, from->caller, from->grant->role, request);
     if (message_has_reply(request->kind))
-        add_reply(service, from->peer, &reply);
+        service_add_reply(service, from->peer, &reply);
 }
 
 static void answer_allow(struct service *service, const struct sender *from, const struct request *request)
@@ -283,7 +229,7 @@ static void answer_allow(struct service *service, const struct sender *from, con
     struct reply reply = reply_for(request, REPLY_OK);
     allow_sync_answer(heartbeat_lock(service->heartbeat)->allow, clock_now_ns(), &from->caller->key, request, &reply);
     heartbeat_unlock(service->heartbeat);
-    add_reply(service, from->peer, &reply);
+    service_add_reply(service, from->peer, &reply);
     slice_unref(&reply.payload);
 }
 
@@ -298,7 +244,7 @@ static void take_scrub(struct service *service, const struct sender *from, const
 {
     const struct reply reply = reply_for(request, REPLY_OK);
     task_runner_ask(service->runner, request->scrub.reads_fragments ? TASK_SCRUB : TASK_REPAIR);
-    add_reply(service, from->peer, &reply);
+    service_add_reply(service, from->peer, &reply);
 }
 
 static void take_watch(struct service *service, const struct sender *from, const struct request *request)
@@ -313,13 +259,13 @@ static void answer_fenced(struct service *service, struct peer *from, const stru
 {
     const struct reply reply = fence_refusal(host_fence_state(service->host), request);
     if (message_has_reply(request->kind))
-        add_reply(service, from, &reply);
+        service_add_reply(service, from, &reply);
 }
 
 static uint8_t moving_percent(struct service *service)
 {
     struct store_stats stats;
-    if (open_snapshot(service) != AREG_OK || store_stats_get(service->txn, &stats) != AREG_OK)
+    if (service_open_snapshot(service) != AREG_OK || store_stats_get(service->txn, &stats) != AREG_OK)
         return 0;
     const uint64_t copy_bytes = copies_bytes(stats.index_bytes, stats.register_count, stats.tombstone_count);
     return copies_moving_percent(copy_bytes, stats.used_bytes, stats.free_bytes);
@@ -339,7 +285,7 @@ static void answer_hello(struct service *service, const struct sender *from, con
     if (!has_numbers && reply.fence == FENCE_NONE) /* Heartbeats have no use for it. */
         reply.hello.moving_percent = moving_percent(service);
     if (!has_numbers || reply.hello.numbers.owner)
-        add_reply(service, from->peer, &reply);
+        service_add_reply(service, from->peer, &reply);
     service->figures.read_count += request->hello.numbers.bytes == 0;
     slice_unref(&reply.hello.numbers);
     slice_unref(&reply.payload);
@@ -353,12 +299,12 @@ static void answer_damaged(struct service *service, struct peer *from, const str
         reply.hello = hello_of(service->host->id, service->host->incarnation);
         if (request->hello.wants_cluster)
             reply.payload = host_encode_cluster(service->host);
-        add_reply(service, from, &reply);
+        service_add_reply(service, from, &reply);
         slice_unref(&reply.payload);
     } else if (request->kind != MESSAGE_STATUS) {
         answer_fenced(service, from, request);
-    } else if (answer_status(service, NULL, request, &reply) == AREG_OK) {
-        add_reply(service, from, &reply);
+    } else if (service_answer_status(service, NULL, request, &reply) == AREG_OK) {
+        service_add_reply(service, from, &reply);
         slice_unref(&reply.payload);
     }
 }
@@ -377,14 +323,14 @@ static void answer_unsupported(struct service *service, struct peer *from, const
 {
     const struct reply reply = reply_for(request, REPLY_UNSUPPORTED);
     service->figures.unsupported_count++;
-    add_reply(service, from, &reply);
+    service_add_reply(service, from, &reply);
 }
 
 static void answer_held(struct service *service, struct peer *from, const struct request *request)
 {
     const struct reply reply = reply_for(request, REPLY_HELD);
     service->figures.held_count++;
-    add_reply(service, from, &reply);
+    service_add_reply(service, from, &reply);
 }
 
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
@@ -413,7 +359,7 @@ static void take_request(struct service *service, const struct sender *from, con
     else if (HANDLERS[request->kind])
         HANDLERS[request->kind](service, from, request);
     else if (row.thread == THREAD_NETWORK)
-        take_read(service, from->peer, request);
+        service_take_read(service, from->peer, request);
     else if (row.thread == THREAD_TASKS)
         pass_to_task(service, from->peer, request);
     else
@@ -435,7 +381,7 @@ static void answer_version(struct service *service, struct peer *from)
                                 .status = REPLY_VERSION,
                                 .hello = hello_of(service->host->id, service->host->incarnation)};
     service->figures.version_count++;
-    add_reply(service, from, &reply);
+    service_add_reply(service, from, &reply);
 }
 
 /** The requests of a packet that link_receive() has accepted. */
@@ -485,29 +431,18 @@ static bool take_turn(struct service *service)
 {
     struct peer_id from;
     unsigned packet_count = 0;
-    service->now_ns = clock_now_ns();
-    service->read_bytes = 0;
-    const uint64_t get_count = service->figures.get_count;
+    begin_turn(service);
     /* Before receiving, so that no packet of this turn was let in by an earlier list. */
     service->is_confirmed = atomic_load(&service->host->is_confirmed);
     bool has_more = true;
-    while (has_more && packet_count < PACKETS_PER_TURN && has_time(service)) {
+    while (has_more && packet_count < PACKETS_PER_TURN && service_has_time(service)) {
         has_more = tcp_server_receive(service->server, &from, &service->packet);
         if (has_more)
             take_packet(service, &from);
         packet_count += has_more;
     }
-    const bool has_parked = answer_parked(service);
-    /*
-     * Close the snapshot before sending or waiting: while it is open, the store cannot reuse space. Post the writer's
-     * replies only after that, so that a client whose write was acknowledged never reads from an older snapshot.
-     */
-    store_abort(service->txn);
-    service->txn = NULL;
-    send_replies(service);
-    if (service->figures.get_count > get_count)
-        latency_add(&service->figures.reads, service->figures.get_count - get_count, service->now_ns, clock_now_ns());
-    return has_more || has_parked;
+    service_look_for_faults(service);
+    return end_turn(service) || has_more;
 }
 
 /* ---------------------------------------------------------------- the thread */
@@ -557,6 +492,7 @@ static void *run(void *arg)
 
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
+    readers_stop(service->readers);
     heartbeat_driver_destroy(service->heartbeat);
     task_runner_stop(service->runner);
     if (service->runner)
@@ -621,7 +557,8 @@ static enum areg_error start(struct service *service, const char *address, char 
     if (!service->done || !service->peers || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     service->watches = (struct watch_driver){service->host, service->peers, .heartbeat = service->heartbeat};
-    if (!watch_driver_init(&service->watches))
+    const struct readers_options readers = {service->host, (unsigned)settings.reader_count, send_fetched, service};
+    if (!watch_driver_init(&service->watches) || readers_start(&service->readers, &readers) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,

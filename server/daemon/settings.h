@@ -31,6 +31,7 @@ enum setting_id {
     SETTING_STORAGE_SYNC,
     SETTING_STORAGE_QUOTA,
     SETTING_STORAGE_RESERVE,
+    SETTING_STORAGE_READERS,
     SETTING_LIMITS_INFLIGHT,
     SETTING_LIMITS_MEMORY,
     SETTING_LOG_LEVEL,
@@ -112,8 +113,9 @@ struct settings {
     enum storage_sync sync;
     uint64_t quota_bytes;   /* 0: none */
     uint64_t reserve_bytes; /* 0: none */
-    uint64_t inflight_max;  /* requests that wait for the disk */
-    uint64_t memory_bytes;  /* for incoming values and queued replies */
+    uint64_t reader_count;
+    uint64_t inflight_max; /* requests that wait for the disk */
+    uint64_t memory_bytes; /* for incoming values and queued replies */
     struct scrub_pace scrub;
     enum log_level log_level;
     enum log_format log_format;

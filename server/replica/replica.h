@@ -65,9 +65,14 @@ void replica_destroy(struct replica *replica);
  * transaction ends.
  *
  * Fails only with errors of the store, and then there is no reply. AREG_EIO and AREG_ENOMEM affect the whole host.
+ * After AREG_EBUSY from store_defer_reads(), fetch the fragment, and pass the request again with a new transaction.
  */
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                              struct reply *reply) MUST_USE;
+/** Whether replica_read() looks at registers for this request. */
+bool replica_reads_registers(const struct request *request);
+/** Any thread: look at these registers, so that their pages of the index enter the page cache. */
+void replica_warm(struct store *store, const struct request *request);
 
 /** The reading thread shows each permitted request to this first. True: answer it with REPLY_HELD, and drop it. */
 bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request);

@@ -77,6 +77,10 @@ struct backend {
     enum areg_error (*fragment_put)(struct store_txn *txn, uint64_t number, struct slice fragment);
     /** AREG_ECORRUPT: the fragment is missing or has another size. The caller verifies the checksum. */
     enum areg_error (*fragment_get)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
+    /** The same without waiting for the disk, or else AREG_EBUSY. NULL: there is no cache. */
+    enum areg_error (*fragment_get_cached)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
+    /** As fragment_get, but it ends `txn` before it waits for the disk. The bytes may then be another fragment's. */
+    enum areg_error (*fragment_fetch)(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes);
     /** The checksum of the fragment as the disk has it; errors as for fragment_get. */
     enum areg_error (*fragment_checksum)(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
                                          uint32_t *checksum);
@@ -134,9 +138,10 @@ struct store_txn {
     enum areg_error failed; /* the first error that left a change half-done: the transaction can only be aborted */
     uint64_t time_ms;       /* the running time */
     bool state_changed;
-    bool has_host_change; /* of a record of TABLE_HOST that is more than a count */
-    bool is_lazy;         /* its commit need not be durable yet */
-    struct state state;   /* write transactions only */
+    bool has_host_change;         /* of a record of TABLE_HOST that is more than a count */
+    bool is_lazy;                 /* its commit need not be durable yet */
+    struct state state;           /* write transactions only */
+    struct fragment_fetch *fetch; /* of store_defer_reads() */
 };
 
 /** From the body of its record. AREG_ECORRUPT, AREG_EVERSION. */

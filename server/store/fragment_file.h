@@ -124,10 +124,13 @@ bool fragment_file_reclaim_begin(struct fragment_file *file, uint64_t now_ns) MU
 void fragment_file_reclaim(struct fragment_file *file);
 void fragment_file_reclaim_end(struct fragment_file *file);
 
-/** Any thread, in a transaction that sees the fragment. AREG_ECORRUPT: the bytes are missing or unreadable.
- * AREG_ENOMEM. */
+/** Any thread. The blocks stay the fragment's while a transaction sees it. AREG_ECORRUPT: the bytes are missing or
+ * unreadable. AREG_ENOMEM. */
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                    uint8_t *to, size_t bytes) MUST_USE;
+/** Likewise, but only from the page cache. False: it lacks some bytes, or the file system cannot tell. */
+bool fragment_file_read_cached(const struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+                               uint8_t *to, size_t bytes) MUST_USE;
 /** Likewise, but only the checksum, and past the page cache if that is allowed. It ends no stream. */
 enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,
                                        uint32_t extent_count, size_t bytes, uint32_t *checksum) MUST_USE;

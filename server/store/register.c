@@ -146,34 +146,6 @@ uint64_t store_share_of(const struct stored_entry *entry)
     return entry->place == PLACE_INLINE || (entry->entry.flags & ENTRY_DAMAGED) ? 0 : entry->place;
 }
 
-enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_entry *entry, struct slice *fragment)
-{
-    *fragment = (struct slice){0};
-    CHECK(entry->place != 0);
-    if (entry->fragment_bytes == 0)
-        return store_fragment_verify(txn, entry);
-
-    /* A large fragment may be read past the page cache. */
-    const size_t alignment = entry->fragment_bytes > PIECE_BYTES_MAX ? DIRECT_ALIGNMENT_BYTES : 1;
-    struct buffer *const buffer = buffer_create(entry->fragment_bytes + alignment - 1);
-    if (!buffer)
-        return AREG_ENOMEM;
-    const size_t offset = -(uintptr_t)buffer_at(buffer) % alignment;
-    enum areg_error error = AREG_OK;
-    if (entry->place == PLACE_INLINE)
-        memcpy(buffer_at(buffer) + offset, entry->payload.at, entry->fragment_bytes);
-    else
-        error = txn->store->backend->fragment_get(txn, entry->place, buffer_at(buffer) + offset, entry->fragment_bytes);
-    const struct slice copy = slice_of(buffer, offset, entry->fragment_bytes);
-    if (error == AREG_OK && checksum_fragment(copy) != entry->entry.fragment_checksum)
-        error = AREG_ECORRUPT;
-    if (error)
-        buffer_unref(buffer);
-    else
-        *fragment = copy;
-    return error;
-}
-
 enum areg_error store_fragment_verify(struct store_txn *txn, const struct stored_entry *entry)
 {
     uint32_t checksum;

@@ -295,10 +295,30 @@ enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slo
 /**
  * The fragment of an entry that this transaction has given since its last change, as a counted copy that outlives it
  * (one reference, for the caller to drop; empty for a fragment of no bytes). AREG_ECORRUPT: its checksum does not
- * match.
+ * match. AREG_EBUSY: see store_defer_reads().
  */
 enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_entry *entry,
                                    struct slice *fragment) MUST_USE;
+
+/** A read of one fragment that another thread makes (docs/internals/store.md, "Readers"). All zero at first. */
+struct fragment_fetch {
+    uint32_t cached_bytes_max; /* a larger fragment is fetched without a look into the page cache */
+    uint64_t place;            /* 0: there is nothing to fetch */
+    uint32_t fragment_bytes;
+    uint32_t checksum;
+    bool is_done;
+    enum areg_error error;
+    struct slice fragment; /* counted; the owner of the struct releases it */
+};
+/**
+ * Let a read transaction wait for no fragment, until this is called with NULL. If store_fragment_get() would have to
+ * wait, it names the fragment in `fetch`, and returns AREG_EBUSY. If `fetch` has the result for its fragment, it
+ * returns that. Such a transaction must have begun after store_fragment_fetch() has returned.
+ */
+void store_defer_reads(struct store_txn *txn, struct fragment_fetch *fetch);
+/** On any thread, outside a transaction: read and check the fragment, which may have been deleted meanwhile. */
+void store_fragment_fetch(struct store *store, struct fragment_fetch *fetch);
+
 /**
  * Like store_fragment_get() without a result, for the scrub. AREG_ECORRUPT: the checksum does not match, or the disk
  * cannot read the fragment. Large fragments come from the disk itself, past the page cache, where that is possible.

@@ -163,6 +163,10 @@ enum areg_error lmdb_guarded_error(struct lmdb_store *store, int code) MUST_USE;
 
 enum areg_error lmdb_fragment_put(struct store_txn *txn, uint64_t number, struct slice fragment) MUST_USE;
 enum areg_error lmdb_fragment_get(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes) MUST_USE;
+enum areg_error lmdb_fragment_get_cached(struct store_txn *txn, uint64_t number, uint8_t *to,
+                                         size_t fragment_bytes) MUST_USE;
+enum areg_error lmdb_fragment_fetch(struct store_txn *txn, uint64_t number, uint8_t *to,
+                                    size_t fragment_bytes) MUST_USE;
 enum areg_error lmdb_fragment_checksum(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
                                        uint32_t *checksum) MUST_USE;
 void lmdb_fragments_probe(struct store_txn *txn, struct fragment_probe *probes, unsigned count);

@@ -36,27 +36,52 @@ static enum areg_error extents_find(struct store_txn *txn, struct slice key, str
     return AREG_ECORRUPT;
 }
 
+/* A record names the fragment, so its absence is damage. */
+static enum areg_error extents_of(struct store_txn *txn, uint64_t number, struct extent extents[EXTENT_COUNT_MAX],
+                                  uint32_t *extent_count)
+{
+    uint8_t key[FRAGMENT_KEY_BYTES];
+    const enum areg_error error = extents_find(txn, fragment_key(number, key), extents, extent_count);
+    return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
+}
+
 enum areg_error lmdb_fragment_get(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes)
 {
     struct extent extents[EXTENT_COUNT_MAX];
-    uint32_t extent_count;
-    uint8_t key[FRAGMENT_KEY_BYTES];
-    const enum areg_error error = extents_find(txn, fragment_key(number, key), extents, &extent_count);
+    uint32_t count;
+    const enum areg_error error = extents_of(txn, number, extents, &count);
+    return error ? error : fragment_file_read(&lmdb_store_of(txn)->fragments, extents, count, to, fragment_bytes);
+}
+
+enum areg_error lmdb_fragment_get_cached(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes)
+{
+    struct extent extents[EXTENT_COUNT_MAX];
+    uint32_t count;
+    const enum areg_error error = extents_of(txn, number, extents, &count);
     if (error)
-        return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
-    return fragment_file_read(&lmdb_store_of(txn)->fragments, extents, extent_count, to, fragment_bytes);
+        return error;
+    return fragment_file_read_cached(&lmdb_store_of(txn)->fragments, extents, count, to, fragment_bytes) ? AREG_OK
+                                                                                                         : AREG_EBUSY;
+}
+
+enum areg_error lmdb_fragment_fetch(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes)
+{
+    struct fragment_file *const file = &lmdb_store_of(txn)->fragments;
+    struct extent extents[EXTENT_COUNT_MAX];
+    uint32_t count;
+    const enum areg_error error = extents_of(txn, number, extents, &count);
+    store_abort(txn);
+    return error ? error : fragment_file_read(file, extents, count, to, fragment_bytes);
 }
 
 enum areg_error lmdb_fragment_checksum(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
                                        uint32_t *checksum)
 {
     struct extent extents[EXTENT_COUNT_MAX];
-    uint32_t extent_count;
-    uint8_t key[FRAGMENT_KEY_BYTES];
-    const enum areg_error error = extents_find(txn, fragment_key(number, key), extents, &extent_count);
-    if (error)
-        return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
-    return fragment_file_checksum(&lmdb_store_of(txn)->fragments, extents, extent_count, fragment_bytes, checksum);
+    uint32_t count;
+    const enum areg_error error = extents_of(txn, number, extents, &count);
+    return error ? error
+                 : fragment_file_checksum(&lmdb_store_of(txn)->fragments, extents, count, fragment_bytes, checksum);
 }
 
 /* Fragments in several extents are rare, or so large that they cost few calls. */

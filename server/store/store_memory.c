@@ -149,6 +149,13 @@ static enum areg_error memory_fragment_get(struct store_txn *txn, uint64_t numbe
     return AREG_OK;
 }
 
+static enum areg_error memory_fragment_fetch(struct store_txn *txn, uint64_t number, uint8_t *to, size_t fragment_bytes)
+{
+    const enum areg_error error = memory_fragment_get(txn, number, to, fragment_bytes);
+    store_abort(txn);
+    return error;
+}
+
 static enum areg_error memory_fragment_checksum(struct store_txn *txn, uint64_t number, size_t fragment_bytes,
                                                 uint32_t *checksum)
 {
@@ -361,6 +368,7 @@ static const struct backend MEMORY_BACKEND = {
     .seek = memory_seek,
     .fragment_put = memory_fragment_put,
     .fragment_get = memory_fragment_get,
+    .fragment_fetch = memory_fragment_fetch,
     .fragment_checksum = memory_fragment_checksum,
     .fragment_del = memory_fragment_del,
     .usage = memory_usage,

@@ -8,7 +8,7 @@ endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_found,--wrap=log_op_result)
 target_link_options(test_sim_tolerance PRIVATE LINKER:--wrap=lack_in_shard,--wrap=findings_worst_health)
-foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
+foreach(name late_reads plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
         objects listings backups instants turns orders ceilings handoffs tolerance machines plant_machines)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()

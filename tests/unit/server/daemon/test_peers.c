@@ -79,18 +79,17 @@ static void readers_that_are_gone_are_given_up_after_five_seconds(void **state)
     struct peer *greedy = hear(fixture, "greedy");
     fill_room(fixture, greedy);
     const struct request request = {.kind = MESSAGE_GET_DATA};
-    assert_true(peers_park(fixture->peers, greedy, (struct slice){0}, &request));
+    peers_park(fixture->peers, PARK_MEMORY, parked_read_create(greedy, (struct slice){0}, &request, fixture->now_ns));
 
-    struct peer *next;
     fixture->now_ns += 4 * SECOND;
     peers_send(fixture->peers, fixture->now_ns);
-    assert_null(peers_next_parked(fixture->peers, &next));
+    assert_null(peers_next_parked(fixture->peers, PARK_MEMORY, 0));
     fixture->now_ns++;
     peers_send(fixture->peers, fixture->now_ns);
-    struct parked_read *read = peers_next_parked(fixture->peers, &next);
+    struct parked_read *read = peers_next_parked(fixture->peers, PARK_MEMORY, 0);
     assert_non_null(read);
-    assert_ptr_equal(next, greedy);
-    parked_read_end(next, read);
+    assert_ptr_equal(read->from, greedy);
+    parked_read_destroy(read);
 }
 
 /** The delay of a write that arrives `round_ns` after its GET_TAG, and after `other_count` writes of another peer. */

@@ -48,10 +48,9 @@ static struct {
     unsigned direct_read_count;
     long failing_call; /* of the system calls that have no function; it fails once */
     int call_errno;
-    int context_count; /* for batches of reads */
-    bool is_cold;      /* the page cache seems to have nothing */
-    bool cannot_ask;   /* whether it has a page */
-    void *asked_page;
+    int context_count;    /* for batches of reads */
+    bool is_cold;         /* the page cache seems to have nothing */
+    bool cannot_ask;      /* whether it has a page */
     uint64_t first_block; /* the earlier ones count as used, but are holes */
 } disk;
 static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
@@ -101,13 +100,14 @@ __attribute__((visibility("default"))) int fallocate(int descriptor, int mode, o
 }
 
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
-__attribute__((visibility("default"))) int mincore(void *at, size_t bytes, unsigned char *flags)
+__attribute__((visibility("default"))) ssize_t preadv2(int descriptor, const struct iovec *parts, int count,
+                                                       off_t offset, int flags)
 {
-    *flags = 0;
-    disk.asked_page = at;
-    if (disk.cannot_ask)
-        return -1;
-    return disk.is_cold ? 0 : (int)syscall(SYS_mincore, at, bytes, flags);
+    assert_int_equal(flags, RWF_NOWAIT);
+    errno = disk.cannot_ask ? EOPNOTSUPP : EAGAIN;
+    return disk.cannot_ask || disk.is_cold
+               ? -1
+               : syscall(SYS_preadv2, descriptor, parts, count, offset, (off_t)0, (long)flags);
 }
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
@@ -246,7 +246,6 @@ static void three_of_four_cold_reads_bypass_the_cache(void **state)
             assert_reads_back(bytes);
         assert_in_range(disk.direct_read_count, 11, 13);
     }
-    assert_int_equal(msync(disk.asked_page, 1, MS_ASYNC), -1); /* It is no longer mapped. */
     disk.cannot_ask = true;
     disk.direct_read_count = 0;
     for (unsigned i = 0; i < 2; i++)
@@ -264,6 +263,21 @@ static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt
     assert_int_equal(ftruncate(disk.file.descriptor, first_offset() + LARGE_BYTES - 1), 0);
     assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy, LARGE_BYTES), AREG_ECORRUPT);
     assert_int_equal(disk.direct_read_count, 1);
+}
+
+static void a_read_that_may_not_wait_takes_only_what_the_cache_has(void **state)
+{
+    (void)state;
+    write_cold_fragment(LARGE_BYTES - 1);
+    memset(copy, 0, sizeof copy);
+    assert_false(fragment_file_read_cached(&disk.file, disk.extents, 1, copy, LARGE_BYTES - 1));
+    disk.is_cold = false;
+    const struct extent halves[] = {{disk.extents[0].block, 1}, {disk.extents[0].block + 1, disk.extents[0].count - 1}};
+    assert_false(fragment_file_read_cached(&disk.file, halves, 1, copy, LARGE_BYTES - 1));
+    assert_true(fragment_file_read_cached(&disk.file, halves, 2, copy, LARGE_BYTES - 1));
+    assert_memory_equal(copy, fragment, LARGE_BYTES - 1);
+    assert_int_equal(ftruncate(disk.file.descriptor, first_offset() + LARGE_BYTES - 2), 0);
+    assert_false(fragment_file_read_cached(&disk.file, halves, 2, copy, LARGE_BYTES - 1));
 }
 
 static void small_fragments_and_unaligned_memory_always_use_the_cache(void **state)
@@ -718,6 +732,7 @@ int main(void)
         NEAR_AND_FAR(three_of_four_cold_reads_bypass_the_cache),
         NEAR_AND_FAR(a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt),
         WITH_FILE(small_fragments_and_unaligned_memory_always_use_the_cache),
+        WITH_FILE(a_read_that_may_not_wait_takes_only_what_the_cache_has),
         FAR_IN_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         NEAR_AND_FAR(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
         NEAR_AND_FAR(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),

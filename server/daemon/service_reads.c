@@ -1,0 +1,214 @@
+#include "server/daemon/service_reads.h"
+
+#include "core/base/check.h"
+#include "core/base/time_units.h"
+#include "core/os/clock.h"
+
+/* A turn ends after this many bytes of fragments, or this time. */
+enum { READ_BYTES_PER_TURN = 1 << 20 };
+#define TURN_NS_MAX (20 * MS)
+
+/* LMDB maps the index, so a missing page shows only afterwards, as a page fault. */
+#define FAULT_LOOK_NS (10 * MS)
+#define COLD_NS (10 * SECOND)
+
+bool service_has_time(const struct service *service)
+{
+    return service->read_bytes < READ_BYTES_PER_TURN && clock_now_ns() < service->now_ns + TURN_NS_MAX;
+}
+
+/* ---------------------------------------------------------------- a cold index */
+
+bool service_index_is_cold(const struct service *service)
+{
+    return service->now_ns < service->cold_until_ns;
+}
+
+void service_look_for_faults(struct service *service)
+{
+    const uint64_t now_ns = clock_now_ns();
+    if (!service->txn || now_ns < service->fault_look_ns + FAULT_LOOK_NS)
+        return;
+    const uint64_t fault_count = thread_fault_count();
+    if (fault_count > service->fault_count)
+        service->cold_until_ns = now_ns + COLD_NS;
+    service->fault_count = fault_count;
+    service->fault_look_ns = now_ns;
+}
+
+/* ---------------------------------------------------------------- one answer */
+
+enum areg_error service_answer_status(struct service *service, struct store_txn *txn, const struct request *request,
+                                      struct reply *reply)
+{
+    *reply = reply_for(request, REPLY_OK);
+    reply->payload = service_print_status(service, txn, service->sender_is_admin);
+    return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
+}
+
+static void note_troubles(struct service *service, const struct request *request, const struct reply *reply)
+{
+    struct troubles *troubles = &service->host->troubles;
+    service->figures.read_failed_count += reply->status == REPLY_CORRUPT;
+    if (reply->status == REPLY_OK && request->kind == MESSAGE_GET_TAG && reply->tag.is_full &&
+        request->get_tag.fragment_bytes > 0)
+        troubles_note_no_room(troubles, service->now_ns, service->host->store, request->get_tag.fragment_bytes);
+    struct request note;
+    if (!replica_damage_note(request, reply, &note))
+        return;
+    troubles_note_mark(troubles, service->now_ns, &note);
+    work_queue_offer_note(service->jobs, &note); /* or else the next read or scrub does */
+}
+
+static bool is_get(const struct request *request)
+{
+    return request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAG;
+}
+
+/*
+ * Even a cached large fragment goes to a reader: to copy and check it would delay small requests. But if it was
+ * replaced during a fetch, the next one is taken from the cache, or else a busy writer could starve the read.
+ */
+static uint32_t cached_bytes_max(const struct service *service, const struct fragment_fetch *fetch)
+{
+    if (fetch->is_done)
+        return UINT32_MAX;
+    return service_index_is_cold(service) ? 0 : PIECE_BYTES_MAX;
+}
+
+static enum areg_error read_store(struct service *service, const struct request *request, struct fragment_fetch *fetch,
+                                  struct reply *reply)
+{
+    enum areg_error error = service_open_snapshot(service);
+    if (error || request->kind == MESSAGE_STATUS)
+        return error ? error : service_answer_status(service, service->txn, request, reply);
+    /* A page of keys leaves out a value that is not at hand, so it takes what the cache has. */
+    fetch->cached_bytes_max = request->kind == MESSAGE_GET_DATA ? cached_bytes_max(service, fetch) : UINT32_MAX;
+    store_defer_reads(service->txn, fetch);
+    error = replica_read(service->host->replica, service->txn, request, reply);
+    store_defer_reads(service->txn, NULL);
+    if (error == AREG_OK && request->kind == MESSAGE_RESCUE) {
+        heartbeat_take_roll_call(heartbeat_lock(service->heartbeat), clock_now_ns(), service->txn, request, reply);
+        heartbeat_unlock(service->heartbeat);
+    }
+    return error;
+}
+
+/* False: a reader must first make the fetch. */
+static bool answer(struct service *service, struct peer *from, const struct request *request,
+                   struct fragment_fetch *fetch)
+{
+    struct reply reply;
+    const enum areg_error error = read_store(service, request, fetch, &reply);
+    if (error == AREG_EBUSY && fetch->place != 0 && !fetch->is_done)
+        return false;
+    if (error == AREG_EIO)
+        host_fail(service->host, "reading from the store", error);
+    if (error) { /* Most likely there is no memory. Send no reply: the client retries. */
+        service->figures.read_failed_count++;
+        service_complain(service, "a request could not be answered", error);
+        return true;
+    }
+    /* The host may have joined the configuration late since the request was admitted. */
+    if (!heartbeat_driver_admits(service->heartbeat, request)) {
+        slice_unref(&reply.payload);
+        reply = fence_refusal(host_fence_state(service->host), request);
+    }
+    service->read_bytes += fetch->is_done ? 0 : reply.payload.bytes;
+    peers_count_reply(service->peers, &reply.payload);
+    service_add_reply(service, from, &reply);
+    slice_unref(&reply.payload);
+    note_troubles(service, request, &reply);
+    service->figures.read_count++;
+    service->figures.get_count += is_get(request);
+    return true;
+}
+
+/* ---------------------------------------------------------------- parking */
+
+static enum park_queue queue_for(const struct fragment_fetch *fetch)
+{
+    return fetch->fragment_bytes > PIECE_BYTES_MAX ? PARK_LARGE_READER : PARK_SMALL_READER;
+}
+
+/* Without memory, the request is dropped, and the client retries. */
+static void park(struct service *service, struct peer *from, const struct request *request, enum park_queue queue,
+                 const struct fragment_fetch *fetch)
+{
+    struct parked_read *read = parked_read_create(from, service->packet.header, request, service->now_ns);
+    if (!read)
+        return;
+    read->fetch = *fetch;
+    peers_park(service->peers, queue, read);
+}
+
+void service_take_read(struct service *service, struct peer *from, const struct request *request)
+{
+    struct fragment_fetch fetch = {0};
+    const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
+    if (service_index_is_cold(service) && replica_reads_registers(request))
+        park(service, from, request, PARK_SMALL_READER, &fetch);
+    else if (has_fragment && (peers_have_parked(service->peers) || !peers_have_room(service->peers, from)))
+        park(service, from, request, PARK_MEMORY, &fetch);
+    else if (!answer(service, from, request, &fetch))
+        park(service, from, request, queue_for(&fetch), &fetch);
+    else
+        service->prompt_get_count += is_get(request);
+}
+
+static void submit(struct service *service, struct parked_read *read)
+{
+    service->figures.fetch_count++;
+    readers_submit(service->readers, read);
+}
+
+/* Takes the read. One that has had its turn with these readers need not wait for another. */
+static void answer_late(struct service *service, struct parked_read *read)
+{
+    if (!peer_link_of(read->from)) {
+        parked_read_destroy(read);
+    } else if (answer(service, read->from, &read->request, &read->fetch)) {
+        if (is_get(&read->request))
+            latency_add(&service->figures.reads, 1, read->arrived_ns, clock_now_ns());
+        peers_note_due(service->peers, read->from);
+        parked_read_destroy(read);
+    } else if (queue_for(&read->fetch) == read->queue) {
+        submit(service, read);
+    } else {
+        peers_park(service->peers, queue_for(&read->fetch), read);
+    }
+}
+
+void service_answer_fetched(struct service *service)
+{
+    CHECK(!service->txn);
+    for (struct parked_read *read = readers_take_done(service->readers), *next; read; read = next) {
+        next = read->next;
+        if (read->has_faulted)
+            service->cold_until_ns = service->now_ns + COLD_NS;
+        read->has_faulted = false;
+        answer_late(service, read);
+    }
+}
+
+bool service_answer_parked(struct service *service)
+{
+    struct parked_read *read;
+    while (service_has_time(service) && (read = peers_next_parked(service->peers, PARK_MEMORY, 0)))
+        answer_late(service, read);
+    return !service_has_time(service);
+}
+
+/* Large fetches take at most half of the memory for replies, and count as used only for further large ones. */
+void service_start_fetches(struct service *service)
+{
+    struct readers *readers = service->readers;
+    struct parked_read *read;
+    while (readers_have_room(readers, PARK_SMALL_READER) &&
+           (read = peers_next_parked(service->peers, PARK_SMALL_READER, 0)))
+        submit(service, read);
+    while (readers_have_room(readers, PARK_LARGE_READER) &&
+           readers_large_bytes(readers) < peers_reply_bytes_max(service->peers) / 2 &&
+           (read = peers_next_parked(service->peers, PARK_LARGE_READER, readers_large_bytes(readers))))
+        submit(service, read);
+}
