@@ -149,6 +149,23 @@ static void begin_gathering(struct peer_link *link, struct packet *parcel, size_
         refuse(link, parcel, whole_bytes, now_ns);
 }
 
+/* Leave a payload of one piece where it was received. False: there was no room for it. */
+static bool take_whole(struct peer_link *link, struct packet *packet, uint64_t now_ns)
+{
+    struct slice *payload = &packet->payloads[0];
+    link->host.begun_end = link->come;
+    if (is_client(link)) {
+        link->lacked_memory_ns = 0;
+        return true;
+    }
+    const bool has_room =
+        room_take(link->room, &link->host.seat, payload->bytes, now_ns) && room_adopt(link->room, payload);
+    room_leave(link->room, &link->host.seat);
+    if (!has_room)
+        refuse(link, packet, payload->bytes, now_ns);
+    return has_room;
+}
+
 /* Take one piece, after link_note_line(). True: the packet is complete. */
 static bool take_piece(struct peer_link *link, struct packet *packet, const struct packet_line *line, uint64_t now_ns)
 {
@@ -156,6 +173,13 @@ static bool take_piece(struct peer_link *link, struct packet *packet, const stru
     const uint64_t begin = line->given - piece_bytes;
     if (line->given <= link->come)
         return false; /* a duplicate */
+    link->has_had_piece = true;
+    /* A host needs it aligned. Beside an unfinished payload, it may lie in the memory of that one. */
+    if (line->whole == piece_bytes && !link->gathering.is_on &&
+        (is_client(link) || (uintptr_t)packet->payloads[0].at % DIRECT_ALIGNMENT_BYTES == 0)) {
+        link->come = line->given;
+        return take_whole(link, packet, now_ns);
+    }
     const bool is_next = begin == link->come;
     link->come = begin;
     if (line->whole > 0)
@@ -170,9 +194,10 @@ static const char *piece_problem(const struct peer_link *link, const struct pack
                                  const struct packet_line *line, bool has_messages)
 {
     const size_t bytes = parcel->payload_count ? parcel->payloads[0].bytes : 0;
-    if (parcel->payload_count != 1 || bytes == 0 || bytes > PIECE_BYTES_MAX || bytes > line->given)
+    if (parcel->payload_count != 1 || bytes == 0 || bytes > (size_t)WHOLE_PIECE_FACTOR * PIECE_BYTES_MAX ||
+        bytes > line->given)
         return "a piece with an invalid size or frame count";
-    if (has_messages ? line->whole <= bytes || line->whole > FRAME_BYTES_MAX : line->whole > 0)
+    if (has_messages ? line->whole < bytes || line->whole > FRAME_BYTES_MAX : line->whole > 0)
         return "a payload that is too small for pieces, or too large";
     const struct gathering *gathering = &link->gathering;
     const bool is_next = line->given - bytes == link->come;

@@ -119,6 +119,8 @@ struct peer_link {
     struct batches large;       /* a payload each, in pieces */
     uint64_t small_paced_bytes; /* in `small` */
     bool peer_paces;
+    bool peer_is_bulk;     /* as in its last line */
+    bool has_had_piece;    /* in either direction; until then, a client does not ask for bulk mode */
     bool is_medium_next;   /* medium and large ones take turns */
     unsigned small_excess; /* recent small messages, minus four for each payload */
     struct batch **spare;  /* an empty batch (6 KiB) for the next message; a host's links share one */
@@ -134,6 +136,7 @@ struct peer_link {
     struct gathering gathering;
     uint64_t lacked_memory_ns; /* client: when the last large payload began, if allocating it failed; else 0 */
 
+    unsigned sharer_count;     /* see link_set_sharer_count() */
     struct throttle *throttle; /* NULL: none, as at a host */
     struct throttled throttled;
     struct client_end client;
@@ -143,6 +146,12 @@ struct peer_link {
 static inline bool is_client(const struct peer_link *link)
 {
     return link->room == NULL;
+}
+
+/** Whether the client has no small operations. */
+static inline bool link_is_bulk(const struct peer_link *link, uint64_t now_ns)
+{
+    return is_client(link) ? throttle_allows_bulk(link->throttle, now_ns) : link->peer_is_bulk;
 }
 
 /** The position that the next line acknowledges. */

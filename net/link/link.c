@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+_Static_assert(LINK_WINDOW_BYTES_MAX >= 2 * WHOLE_PIECE_FACTOR * PIECE_BYTES_MAX, "the window holds two pieces");
 _Static_assert(sizeof(struct peer_link) < 1024, "a host has thousands of them");
 
 /* ---------------------------------------------------------------- creation and restart */
@@ -18,7 +19,7 @@ void link_restart(struct peer_link *link)
     outgoing_drop(link);
     incoming_drop(link);
     window_init(&link->window, link->piece_bytes);
-    link->must_tell = link->peer_paces = false;
+    link->must_tell = link->peer_paces = link->peer_is_bulk = link->has_had_piece = false;
     link->lacked_memory_ns = 0;
     link->come = link->taken = link->asked = link->told_taken = 0;
     link->throttled = (struct throttled){0};
@@ -44,6 +45,7 @@ static struct peer_link *create(struct room *room, uint64_t random_seed)
     link->spare = room ? room_spare(room) : &link->own_spare;
     link->random.state = random_seed;
     link->piece_bytes = PIECE_BYTES_MAX;
+    link->sharer_count = 1;
     link->why = "nothing is wrong";
     link->host.seat.link = link;
     link->version = room ? PROTOCOL_VERSION : 0;
@@ -61,6 +63,12 @@ void link_set_throttle(struct peer_link *link, struct throttle *throttle)
 {
     CHECK(is_client(link));
     link->throttle = throttle;
+}
+
+void link_set_sharer_count(struct peer_link *link, unsigned count)
+{
+    CHECK(is_client(link) && count > 0);
+    link->sharer_count = count;
 }
 
 struct peer_link *link_create_host(struct room *room, void *context, uint64_t random_seed)
@@ -139,6 +147,7 @@ struct packet_line link_make_line(struct peer_link *link, uint64_t now_ns)
         .id = link->id, .given = link->window.given, .taken = link_acknowledged(link), .paced = 1};
     link->told_taken = line.taken;
     link->must_tell = false;
+    line.bulk = link_is_bulk(link, now_ns) && (link->has_had_piece || !is_client(link));
     if (is_client(link)) {
         struct client_end *client = &link->client;
         line.want = client->told_want = link_wanted_end(link);
@@ -223,6 +232,7 @@ bool link_note_line(struct peer_link *link, const struct packet_line *line, uint
     if (!line->more && line->given > link->asked)
         link->asked = line->given;
     link->peer_paces = line->paced > 0;
+    link->peer_is_bulk = line->bulk;
     window_take(&link->window, line->taken, now_ns);
     return true;
 }
@@ -231,7 +241,7 @@ void link_check(const struct peer_link *link)
 {
     const struct window *window = &link->window;
     CHECK(window->taken <= window->given);
-    CHECK(window->given - window->taken < LINK_WINDOW_BYTES_MAX + link->piece_bytes);
+    CHECK(window->given - window->taken < LINK_WINDOW_BYTES_MAX + WHOLE_PIECE_FACTOR * link->piece_bytes);
     CHECK(link->leaving.sent_bytes <= link->leaving.payload.bytes);
     CHECK(link->gathering.come_bytes <= link->gathering.whole_bytes);
     CHECK(link->told_taken + link->throttled.held_bytes <= link->taken);

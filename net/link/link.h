@@ -8,7 +8,8 @@
  * old, it then sends a greeting in the place of each request, so that the reply ends that request with AREG_EVERSION.
  *
  * In version 2 a payload above PIECE_BYTES_MAX travels in pieces, so that small messages pass between them, and it is
- * sent only when the host has room for all of it. The order of small messages is kept; payloads may come later.
+ * sent only when the host has room for all of it. Without small messages, one piece may be the whole payload
+ * (net/link/window.h). The order of small messages is kept; payloads may come later.
  *
  * A client's driver, with one link for each host, however many engines share it:
  *
@@ -47,6 +48,8 @@ struct peer_link;
 struct peer_link *link_create_client(void);
 /** Let a client's end obey the throttle of its process, which outlives the link. */
 void link_set_throttle(struct peer_link *link, struct throttle *throttle);
+/** The process has so many links to this host. They divide the memory for requests that no operation needs any more. */
+void link_set_sharer_count(struct peer_link *link, unsigned count);
 /**
  * A host's end, for one peer. NULL if out of memory.
  * @room     Shared by all links of the host, and outlives them.

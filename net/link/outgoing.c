@@ -114,7 +114,7 @@ uint64_t outgoing_oldest_ns(const struct peer_link *link, uint64_t now_ns)
 static uint64_t unneeded_bytes_max(const struct peer_link *link)
 {
     enum { PIECE_COUNT = 16 };
-    return PIECE_COUNT * (uint64_t)link->piece_bytes;
+    return PIECE_COUNT * (uint64_t)link->piece_bytes / link->sharer_count;
 }
 
 bool link_is_crowded(const struct peer_link *link)
@@ -209,7 +209,8 @@ static enum areg_error post(struct peer_link *link, uint64_t now_ns, const struc
     if (!is_client(link) && link->queued_bytes + message->payload_bytes > PEER_QUEUE_BYTES_MAX)
         return AREG_EBUSY;
     struct batches *to = choose_queue(link, message->payload_bytes);
-    const size_t shared_bytes = to == &link->medium ? link->window.piece_bytes : link->piece_bytes;
+    const size_t shared_bytes =
+        to == &link->medium ? u64_min(link->window.piece_bytes, link->piece_bytes) : link->piece_bytes;
     enum areg_error error = AREG_EBUSY;
     if (to->last && to != &link->large &&
         packet_payload_bytes(to->last->writer) + message->payload_bytes <= shared_bytes)
@@ -306,7 +307,10 @@ static size_t take_window(struct peer_link *link, uint64_t now_ns, struct packet
     const size_t bytes = u64_min(left_bytes, piece_bytes);
     link->throttled.may_send = false;
     throttle_note_piece(link->throttle, now_ns);
-    const bool has_more = (bytes < left_bytes || may_begin_large(link)) && window_give_more(&link->window, bytes);
+    link->has_had_piece = true;
+    const bool may_go_unasked =
+        bytes < left_bytes || may_begin_large(link) || link->window.piece_bytes > link->piece_bytes;
+    const bool has_more = may_go_unasked && window_give_more(&link->window, bytes);
     if (!has_more)
         window_give(&link->window, bytes, now_ns);
     leaving->sent_bytes += bytes;
@@ -329,6 +333,8 @@ static void begin_large(struct peer_link *link, uint64_t now_ns, struct packet *
     leaving->payload = parcel->payloads[0];
     parcel->payloads[0].bytes = piece_bytes;
     slice_ref(parcel->payloads[0]);
+    if (piece_bytes == leaving->payload.bytes)
+        end_leaving(link);
 }
 
 /* Send the next piece. If out of memory, the message is lost, as when a piece does not arrive. */
@@ -353,8 +359,14 @@ static bool has_piece(const struct peer_link *link)
 static bool send_paced(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
 {
     const bool has_large = has_piece(link) && (link->throttled.may_send || !throttle_is_on(link->throttle, now_ns));
-    if ((!link->medium.first && !has_large) || !window_is_open(&link->window))
+    if (!link->medium.first && !has_large)
         return false;
+    if (!window_is_open(&link->window)) {
+        /* It may have shrunk since a piece that asked for no acknowledgement. A line without `more` asks for one. */
+        link->must_tell |= link->window.asked < link->window.given;
+        link->window.asked = link->window.given;
+        return false;
+    }
     link->is_medium_next = !link->is_medium_next;
     if (link->medium.first && (link->is_medium_next || !has_large)) {
         send_batch(link, now_ns, &link->medium, parcel);
@@ -426,7 +438,7 @@ static bool send_greeting(struct peer_link *link, struct packet *parcel)
 static void obey_throttle(struct peer_link *link, uint64_t now_ns)
 {
     struct throttled *throttled = &link->throttled;
-    window_set_bulk(&link->window, !link->window.is_shared && throttle_allows_bulk(link->throttle, now_ns));
+    window_set_bulk(&link->window, link_is_bulk(link, now_ns) && !link->window.is_shared, link->peer_is_bulk, now_ns);
     if (throttled->slot_ns != 0 && now_ns >= throttled->slot_ns + SLOT_LATE_NS)
         throttle_end_by(link->throttle, now_ns);
     if (!throttle_is_on(link->throttle, now_ns)) {

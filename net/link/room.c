@@ -21,10 +21,11 @@ struct room {
     struct batch *spare;
 };
 
-/* Stands in front of a payload's bytes. */
+/* Stands in front of a payload's bytes, unless they are `adopted`. */
 struct block {
     struct room *room;
     uint64_t bytes;
+    struct slice adopted; /* counted */
 };
 
 struct room *room_create(uint64_t total_bytes)
@@ -248,6 +249,7 @@ static void give_back(void *memory, void *arg)
     struct block *block = arg;
     struct room *room = block->room;
     vacate(room, block->bytes);
+    slice_unref(&block->adopted);
     free(block);
     unref(room);
 }
@@ -258,10 +260,10 @@ static uint8_t *aligned_after(struct block *block)
     return after + -(uintptr_t)after % DIRECT_ALIGNMENT_BYTES;
 }
 
-struct buffer *room_buffer(struct room *room, size_t bytes)
+/* Takes the block, which may be NULL. */
+static struct buffer *wrap(struct room *room, struct block *block, uint8_t *memory, size_t bytes)
 {
-    struct block *block = malloc(sizeof *block + DIRECT_ALIGNMENT_BYTES + bytes);
-    struct buffer *buffer = block ? buffer_wrap(aligned_after(block), bytes, give_back, block) : NULL;
+    struct buffer *buffer = block ? buffer_wrap(memory, bytes, give_back, block) : NULL;
     if (!buffer) {
         free(block);
         vacate(room, bytes);
@@ -270,4 +272,22 @@ struct buffer *room_buffer(struct room *room, size_t bytes)
     *block = (struct block){.room = room, .bytes = bytes};
     atomic_fetch_add(&room->reference_count, 1);
     return buffer;
+}
+
+struct buffer *room_buffer(struct room *room, size_t bytes)
+{
+    struct block *block = malloc(sizeof *block + DIRECT_ALIGNMENT_BYTES + bytes);
+    return wrap(room, block, block ? aligned_after(block) : NULL, bytes);
+}
+
+bool room_adopt(struct room *room, struct slice *payload)
+{
+    struct block *block = malloc(sizeof *block);
+    uint8_t *memory = buffer_at(payload->owner) + (payload->at - buffer_at(payload->owner));
+    struct buffer *buffer = wrap(room, block, memory, payload->bytes);
+    if (!buffer)
+        return false;
+    block->adopted = *payload;
+    *payload = slice_of(buffer, 0, payload->bytes);
+    return true;
 }

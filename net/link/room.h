@@ -61,6 +61,8 @@ void room_ask(struct room *room, struct room_seat *seat, uint64_t bytes, uint64_
 bool room_take(struct room *room, struct room_seat *seat, uint64_t bytes, uint64_t now_ns) MUST_USE;
 /** Allocate a buffer after room_take(); releasing it returns the room. If out of memory, returns the room and NULL. */
 struct buffer *room_buffer(struct room *room, size_t bytes);
+/** The same for a payload that is in memory already: `*payload` becomes a slice of the same bytes in such a buffer. */
+bool room_adopt(struct room *room, struct slice *payload) MUST_USE;
 /** A piece has arrived for the seat. */
 void room_note_moved(struct room_seat *seat, uint64_t now_ns);
 /** The payload is complete, or dropped. */

@@ -18,6 +18,10 @@ enum { LONG_COUNT = 8 };
 #define PIECE_NS UINT64_C(5000000)
 #define PIECE_NS_SHARED UINT64_C(1000000)
 
+/* After this time without an acknowledgement, the peer may have got many other clients. Large pieces from all of them
+ * at once would take too much of its memory. */
+#define STALE_NS UINT64_C(1000000000)
+
 size_t window_piece_bytes_min(size_t piece_bytes_max)
 {
     return piece_bytes_max < 4 ? 1 : piece_bytes_max / 4;
@@ -43,7 +47,8 @@ bool window_is_open(struct window *window)
 
 void window_give(struct window *window, size_t bytes, uint64_t now_ns)
 {
-    CHECK(bytes <= window->piece_bytes_max);
+    CHECK(bytes <= WHOLE_PIECE_FACTOR * window->piece_bytes_max);
+    window->given_ns = now_ns;
     window->asked = window->given += bytes;
     if (window->sample_ns != 0)
         return;
@@ -69,8 +74,11 @@ static uint64_t wanted_queue_ns(const struct window *window)
     return u64_min(u64_max(window->delay_min_ns / 4, least_ns), QUEUE_NS_MAX);
 }
 
-void window_set_bulk(struct window *window, bool is_bulk)
+void window_set_bulk(struct window *window, bool is_bulk, bool is_agreed, uint64_t now_ns)
 {
+    window->is_agreed = is_bulk && is_agreed;
+    if (!window->is_agreed || now_ns > window->given_ns + STALE_NS)
+        window->piece_bytes = u64_min(window->piece_bytes, window->piece_bytes_max);
     const uint64_t before_ns = window->delay_min_ns + wanted_queue_ns(window);
     window->is_bulk = is_bulk;
     const uint64_t after_ns = window->delay_min_ns + wanted_queue_ns(window);
@@ -107,7 +115,10 @@ static void fit_pieces(struct window *window, uint64_t delay_ns, uint64_t taken_
     /* The end of a payload, which may be small, does not tell that a connection is slow. */
     if (bytes < window->piece_bytes && taken_bytes < window->piece_bytes)
         return;
-    window->piece_bytes = u64_max(u64_min(bytes, window->piece_bytes_max), least_bytes);
+    /* One burst does not prove that the connection is fast, so large pieces at most double. */
+    const uint64_t whole_bytes = u64_min(2 * window->piece_bytes, WHOLE_PIECE_FACTOR * window->piece_bytes_max);
+    const uint64_t most_bytes = u64_max(window->piece_bytes_max, window->is_agreed ? whole_bytes : 0);
+    window->piece_bytes = u64_max(u64_min(bytes, most_bytes), least_bytes);
 }
 
 void window_take(struct window *window, uint64_t position, uint64_t now_ns)

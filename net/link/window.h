@@ -10,6 +10,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Between two ends that have agreed on bulk mode, pieces may be so many times as large: most fragments are then whole.
+ */
+enum { WHOLE_PIECE_FACTOR = 8 };
+
 struct window {
     uint64_t given; /* position up to which pieces were sent */
     uint64_t taken; /* position up to which the peer has acknowledged */
@@ -19,6 +23,8 @@ struct window {
     size_t piece_bytes; /* of the next ones */
     bool is_shared;     /* many small messages pass between the pieces */
     bool is_bulk;       /* see window_set_bulk() */
+    bool is_agreed;     /* the same */
+    uint64_t given_ns;  /* when the last acknowledgement was asked for */
     /* The delay is measured for one piece at a time. */
     uint64_t sample_ns; /* when it was sent; 0: none */
     uint64_t sample_end;
@@ -39,12 +45,14 @@ bool window_is_open(struct window *window);
 bool window_has_room(struct window *window, size_t bytes);
 /** Count bytes that are sent now, and that the peer acknowledges at once. */
 void window_give(struct window *window, size_t bytes, uint64_t now_ns);
-/** Count a piece that needs no acknowledgement, because the caller sends the next one at once. False: it does need one,
- * and nothing was counted. */
+/** Count a piece that needs no acknowledgement. False: it does need one, and nothing was counted. */
 bool window_give_more(struct window *window, size_t bytes);
-/** Bulk mode is for a process without small operations. Pieces then queue for longer and travel in bursts, with two
- * acknowledgements for each window, so threads at both ends wake less often. */
-void window_set_bulk(struct window *window, bool is_bulk);
+/**
+ * Bulk mode is for a process without small operations. Pieces then queue for longer and travel in bursts, with two
+ * acknowledgements for each window, so threads at both ends wake less often. If the peer has agreed, they also grow
+ * beyond `piece_bytes_max` while the connection is fast and in use.
+ */
+void window_set_bulk(struct window *window, bool is_bulk, bool is_agreed, uint64_t now_ns);
 /** Handle the peer's acknowledgement. Stale and impossible positions are ignored. */
 void window_take(struct window *window, uint64_t position, uint64_t now_ns);
 

@@ -1,11 +1,11 @@
 #include "net/wire/line.h"
 
-/* Without `more`. */
+/* Without `more` and `bulk`. */
 enum { FIELD_COUNT = 10 };
 
 void line_put(struct bytes_writer *writer, const struct packet_line *line)
 {
-    field_put_array(writer, FIELD_COUNT + line->more);
+    field_put_array(writer, FIELD_COUNT + (line->bulk ? 2 : line->more));
     field_put_number(writer, line->id);
     field_put_number(writer, line->given);
     field_put_number(writer, line->taken);
@@ -16,7 +16,9 @@ void line_put(struct bytes_writer *writer, const struct packet_line *line)
     field_put_number(writer, line->room);
     field_put_number(writer, line->whole);
     field_put_number(writer, line->paced);
-    if (line->more)
+    if (line->more || line->bulk)
+        field_put_number(writer, line->more);
+    if (line->bulk)
         field_put_number(writer, 1);
 }
 
@@ -35,5 +37,6 @@ void line_get(struct field_reader *reader, struct packet_line *line)
     line->whole = field_get_number(reader, UINT64_MAX, why);
     line->paced = field_count >= FIELD_COUNT ? field_get_number(reader, UINT64_MAX, why) : 0;
     line->more = field_count > FIELD_COUNT && field_get_number(reader, UINT64_MAX, why) != 0;
+    line->bulk = field_count > FIELD_COUNT + 1 && field_get_number(reader, UINT64_MAX, why) != 0;
     field_close_array(reader);
 }

@@ -2,7 +2,7 @@
  * The line: the flow control and liveness fields of a connection. Every packet of protocol version 2 has them between
  * the greeting and the messages:
  *
- *     [id, given, taken, ping, done, want, grant, room, whole, paced, more]
+ *     [id, given, taken, ping, done, want, grant, room, whole, paced, more, bulk]
  *
  * Most fields are usually zero, and then take one byte. net/link/link.h explains how they are used.
  */
@@ -23,11 +23,13 @@ struct packet_line {
     uint64_t room;  /* host: payloads up to this size may be sent without asking */
     uint64_t whole; /* total size of the payload whose first piece is in this packet; 0: none */
     uint64_t paced; /* 1 + the bytes of unsplit payloads in this packet that `given` counts; 0: an older release */
-    bool more;      /* another piece follows at once, so this one needs no acknowledgement; left out if false */
+    /* The last two are left out at the end if they are false. */
+    bool more; /* this piece needs no acknowledgement */
+    bool bulk; /* client: it has no small operations, and takes larger pieces. A host since 0.4.0 echoes that */
 };
 
 /** The largest size of an encoded line. */
-enum { LINE_ENCODED_BYTES_MAX = 1 + 10 * 9 + 1 };
+enum { LINE_ENCODED_BYTES_MAX = 1 + 10 * 9 + 2 };
 
 void line_put(struct bytes_writer *writer, const struct packet_line *line);
 void line_get(struct field_reader *reader, struct packet_line *line);

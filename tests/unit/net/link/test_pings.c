@@ -1,6 +1,8 @@
 /* Pings and limits at both ends of a connection: lost requests, silent hosts, and refused parcels. */
 #include "fixture.h"
 
+#include "net/link/window.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -261,7 +263,7 @@ static void parcels_that_make_no_sense_are_refused(void **state)
         const char *why;
     } cases[] = {
         {{.given = 9}, 10, "a piece with an invalid size or frame count"},
-        {{.given = 1 << 20}, PIECE_BYTES_MAX + 1, "a piece with an invalid size or frame count"},
+        {{.given = 4 << 20}, WHOLE_PIECE_FACTOR * PIECE_BYTES_MAX + 1, "a piece with an invalid size or frame count"},
         {{.given = 10, .whole = 20}, 0, "a piece with an invalid size or frame count"},
         {{.given = 10, .whole = 20}, 10, "a payload that is too small for pieces, or too large"},
     };

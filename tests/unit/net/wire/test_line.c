@@ -37,6 +37,7 @@ static struct packet_line random_line(struct message_source *source)
         .whole = random_number(source, UINT64_MAX),
         .paced = random_number(source, UINT64_MAX),
         .more = random_below(&source->random, 2),
+        .bulk = random_below(&source->random, 2),
     };
 }
 
@@ -46,6 +47,7 @@ static void assert_line_equal(const struct packet_line *actual, const struct pac
     assert_true(actual->ping == expected->ping && actual->done == expected->done);
     assert_true(actual->want == expected->want && actual->grant == expected->grant && actual->room == expected->room);
     assert_true(actual->whole == expected->whole && actual->paced == expected->paced && actual->more == expected->more);
+    assert_true(actual->bulk == expected->bulk);
 }
 
 static void assert_valid(struct packet *packet, uint32_t expected_version, const struct packet_line *expected)
@@ -62,7 +64,7 @@ static void a_line_without_its_last_field_is_one_of_an_older_release(void **stat
 {
     (void)state;
     static const uint8_t bytes[] = {0x99, 1, 2, 3, 4, 5, 6, 7, 8, 9};
-    const struct packet_line expected = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0, false};
+    const struct packet_line expected = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0, false, false};
     struct field_reader reader = field_reader_on(slice_borrow(bytes, sizeof bytes));
     struct packet_line line;
     line_get(&reader, &line);
@@ -187,7 +189,7 @@ static void a_later_line_may_have_more_fields_and_a_later_version_is_told(void *
     (void)state;
     uint32_t version;
     const char *why;
-    assert_int_equal(validate_notation("[\"areg\" 2 \"new\"] [1 2 3 4 5 6 7 8 9 10 1 {}]", &version, &why), AREG_OK);
+    assert_int_equal(validate_notation("[\"areg\" 2 \"new\"] [1 2 3 4 5 6 7 8 9 10 1 0 {}]", &version, &why), AREG_OK);
     assert_int_equal(validate_notation("[\"areg\" 3] 7", &version, &why), AREG_EVERSION);
     assert_int_equal(version, 3);
     assert_string_equal(why, "another version of the protocol");
