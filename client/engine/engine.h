@@ -100,7 +100,8 @@ struct view {
     struct client_peer *all_peers;    /* the client's */
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
-    struct voters late;               /* members whose fragment of an object's piece has come too late */
+    struct voters late;               /* members whose fragment of a large value has come too late */
+    uint8_t large_read_count;         /* the last so many values that were read were large; it stops counting early */
     bool meets_new_values;            /* ec: the last get-data found a value that was not confirmed yet */
     uint32_t question_count;
     uint32_t piece_count;

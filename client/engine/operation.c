@@ -100,13 +100,17 @@ static bool is_impatient(const struct operation *operation)
            (operation->kind == CLIENT_MOVE && (!operation->has_order || operation->view == operation->target));
 }
 
+/* After so many large values, the next one is expected to be large, too. */
+enum { LARGE_READ_COUNT = 2 };
+
 /*
  * A member that sends a large fragment replies after all that send none, however fast it is. So the order of replies
- * would turn the reads of pieces to the parity fragments, which need arithmetic, and room in the hosts' caches.
+ * would turn the reads of large values to the parity fragments, which need arithmetic, and room in the hosts' caches.
  */
-static bool reads_piece(const struct operation *operation)
+static bool expects_large_value(const struct operation *operation)
 {
-    return operation->expected_bytes > 0 && operation->view->config.code.k > 1;
+    const bool follows_large = operation->kind == CLIENT_GET && operation->view->large_read_count == LARGE_READ_COUNT;
+    return (operation->expected_bytes > 0 || follows_large) && operation->view->config.code.k > 1;
 }
 
 /* Members to ask only if the others are not enough. */
@@ -114,14 +118,14 @@ static struct voters slow_members(const struct client *client, const struct oper
 {
     const struct view *view = operation->view;
     const struct code code = view->config.code;
-    struct voters slow = reads_piece(operation) ? view->late : view->slow;
+    struct voters slow = expects_large_value(operation) ? view->late : view->slow;
     /* A host seems silent while it sends a fragment, so that time does not count. */
     const uint64_t sending_ns = operation->expected_bytes / 1024 / code.k * HEDGE_FACTOR * client->kib_ns;
     for (unsigned i = 0; i < view->config.member_count; i++)
         if (leads_elsewhere(client, view, i) ||
             peer_is_slow(client, view->peers[i], now_ns - u64_min(sending_ns, now_ns)))
             voters_add(&slow, i);
-    if (!reads_piece(operation))
+    if (!expects_large_value(operation))
         return slow;
     const struct voters all = code_deciders(code);
     return voters_minus(all, code_least_quorum(code, QUORUM_READ, voters_minus(all, slow)));
@@ -130,7 +134,7 @@ static struct voters slow_members(const struct client *client, const struct oper
 struct ask_options operation_ask_options(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct view *view = operation->view;
-    if (reads_piece(operation) && view->piece_count++ % ALL_ASKED_INTERVAL == 0)
+    if (expects_large_value(operation) && view->piece_count++ % ALL_ASKED_INTERVAL == 0)
         view->late = (struct voters){0};
     struct ask_options options = {
         .config = &view->config,
@@ -195,11 +199,16 @@ void operation_note_slow(struct operation *operation)
     const struct code code = operation->view->config.code;
     if (code_hands_off(code) && operation->ask.kind == ASK_GET_DATA && !operation_is_write(operation))
         operation->view->meets_new_values = has_found_unconfirmed(&operation->ask);
-    if (reads_piece(operation) && operation->ask.kind == ASK_GET_DATA && operation->ask.piece_count > 0)
+    if (expects_large_value(operation) && operation->ask.kind == ASK_GET_DATA && operation->ask.piece_count > 0)
         operation->view->late = late_members(&operation->ask);
     else
         operation->view->slow =
             voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
+    if (operation->ask.kind != ASK_GET_DATA || operation->kind != CLIENT_GET)
+        return;
+    const bool is_large = operation->ask.piece_count > 0 && operation->ask.decoded.value_bytes > PIECE_BYTES_MAX;
+    uint8_t *count = &operation->view->large_read_count;
+    *count = is_large ? (uint8_t)u64_min(*count + 1, LARGE_READ_COUNT) : 0;
 }
 
 void operation_close_ask(struct client *client, struct operation *operation)
