@@ -45,13 +45,13 @@ static void end_turn(struct areg_client **client)
     (*client)->is_in_turn = false;
 }
 
-size_t handle_turn(struct areg_client *client)
+/* With the hub's lock. */
+static size_t take_turn(struct areg_client *client)
 {
     CHECK(!client->is_in_turn);
     /* end_turn() runs also when a callback throws an exception or ends its thread. */
     __attribute__((cleanup(end_turn))) struct areg_client *in_turn = client;
     in_turn->is_in_turn = true;
-    hub_lock(client);
     /* Callbacks may submit new operations, which may end at once. Run these, too, so that all requests leave together.
      * If there are too many, the rest is left to the next turn. */
     size_t done_count = 0;
@@ -65,28 +65,45 @@ size_t handle_turn(struct areg_client *client)
     client->is_behind = ended_count > 0;
     calls_plan(client);
     hub_work(client);
-    hub_unlock(client);
     return done_count;
 }
 
+/* The application's free functions run here, and count as callbacks. */
+static void unlock_in_turn(struct areg_client *client)
+{
+    __attribute__((cleanup(end_turn))) struct areg_client *in_turn = client;
+    in_turn->is_in_turn = true;
+    hub_unlock(client);
+}
+
+size_t handle_turn(struct areg_client *client)
+{
+    hub_lock(client);
+    const size_t done_count = take_turn(client);
+    unlock_in_turn(client);
+    return done_count;
+}
+
+/* It keeps the lock between turns and sleeps, because each time that it takes the lock, it may have to wait for it. */
 size_t handle_run(struct areg_client *client, uint64_t until_ns)
 {
-    for (;;) {
-        const size_t done_count = handle_turn(client);
+    size_t done_count;
+    hub_lock(client);
+    do {
+        done_count = take_turn(client);
         const bool is_idle = until_ns == UINT64_MAX && ticket_under_way(client) == 0 && !calls_are_running(client);
         if (done_count > 0 || is_idle || hub_is_inherited(client) || clock_now_ns() >= until_ns)
-            return done_count;
-        hub_lock(client);
+            break;
         hub_sleep(client, until_ns);
-        const bool is_interrupted = hub_is_interrupted(client);
-        hub_unlock(client);
-        if (is_interrupted)
-            return 0;
-    }
+    } while (!hub_is_interrupted(client));
+    unlock_in_turn(client);
+    return done_count;
 }
 
 void handle_rest(struct areg_client *client)
 {
+    if (client->seat.watched_fd < 0) /* For the descriptors of other handles, the last hub_unlock() has done it. */
+        return;
     hub_lock(client);
     hub_rest(client, client->is_behind || client->kept_count > 0 || calls_have_news(client));
     hub_unlock(client);

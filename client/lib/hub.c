@@ -2,9 +2,11 @@
 
 #include "client/lib/value.h"
 #include "core/base/check.h"
+#include "core/base/counted.h"
 #include "core/base/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
+#include "core/os/thread.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -20,11 +22,24 @@
 
 /* ---------------------------------------------------------------- the lock */
 
+/* Most threads hold the lock for less time than it takes to sleep and be woken. */
+static void spin_or_sleep(struct hub *hub)
+{
+    enum { TRY_COUNT = 40, PAUSE_COUNT = 4 };
+    for (unsigned i = 0; i < TRY_COUNT; i++) {
+        if (pthread_mutex_trylock(&hub->lock) == 0)
+            return;
+        for (unsigned j = 0; j < PAUSE_COUNT; j++)
+            thread_pause();
+    }
+    pthread_mutex_lock(&hub->lock);
+}
+
 /* The driver may sleep in gather(). */
 static void note_awake(struct hub *hub)
 {
     if (atomic_fetch_sub(&hub->waking_count, 1) == 1 && hub->driver && !hub->is_inherited)
-        pthread_cond_signal(&hub->driver->seat.woken);
+        pthread_cond_signal(&hub->gathered);
 }
 
 /* A mutex is not fair. The count tells a driver that never runs out of work to let this thread in. */
@@ -34,7 +49,7 @@ static void take_lock(struct hub *hub)
         return;
     atomic_fetch_add(&hub->waking_count, 1);
     hub->has_gathered = false;
-    pthread_mutex_lock(&hub->lock);
+    spin_or_sleep(hub);
     note_awake(hub);
 }
 
@@ -47,36 +62,32 @@ void hub_lock(struct areg_client *client)
     client->seat.cancel_state = cancel_state;
 }
 
-static void signal_woken(struct hub *hub)
-{
-    while (hub->woken) {
-        struct areg_client *client = hub->woken;
-        hub->woken = client->seat.woken_next;
-        atomic_fetch_add(&hub->waking_count, 1);
-        hub->has_gathered = false;
-        pthread_cond_signal(&client->seat.woken);
-    }
-}
-
 /* Whether there is work that no descriptor signals, so that no thread may sleep on the sockets. */
 static bool has_work(struct hub *hub)
 {
     return dealers_have_work(hub->dealers) || hub->due_count > 0 || atomic_load(&hub->has_interrupts);
 }
 
-/* Before the lock is released: wake the threads that have news. They are woken only now, because the first thing that
- * they need is this lock. Wake the driver, too, if this thread has left work for it, or an earlier timer. */
-static void wake_others(struct hub *hub)
-{
-    if (hub->is_asleep && !hub->is_inherited && (has_work(hub) || hub->wake_ns < hub->sleep_until_ns))
-        dealers_poke(hub->dealers);
-    signal_woken(hub);
-}
-
+/* Threads are woken after the lock is released, because it is the first thing that they need. Until its semaphore is
+ * posted, a thread does not leave its wait, so its handle is alive. */
 void hub_release(struct hub *hub)
 {
-    wake_others(hub);
+    /* This thread may have left work for the driver, or an earlier timer. */
+    if (hub->is_asleep && !hub->is_inherited && (has_work(hub) || hub->wake_ns < hub->sleep_until_ns))
+        dealers_poke(hub->dealers);
+    struct areg_client *woken = hub->woken;
+    hub->woken = NULL;
+    for (const struct areg_client *client = woken; client; client = client->seat.woken_next) {
+        atomic_fetch_add(&hub->waking_count, 1);
+        hub->has_gathered = false;
+    }
     pthread_mutex_unlock(&hub->lock);
+    while (woken) {
+        sem_t *semaphore = &woken->seat.woken;
+        woken = woken->seat.woken_next;
+        counted_release(semaphore);
+        sem_post(semaphore);
+    }
 }
 
 static void arm(struct hub *hub);
@@ -295,14 +306,25 @@ struct sleep {
     bool is_over;
 };
 
-static void wake_from_waiting(struct hub *hub, struct areg_client *client)
+/* Take the lock after a wait. If another thread has just ended the wait, its post is still to come. */
+static void wake_from_waiting(struct hub *hub, struct areg_client *client, bool has_post)
 {
+    if (has_post)
+        counted_acquire(&client->seat.woken);
+    spin_or_sleep(hub);
     if (client->seat.is_waiting) {
         rouse(hub, client);
-        hub->woken = client->seat.woken_next; /* this thread is awake, and needs no signal */
-    } else {
-        note_awake(hub);
+        hub->woken = client->seat.woken_next; /* this thread is awake, and needs no post */
+        return;
     }
+    if (!has_post && !hub->is_inherited) {
+        pthread_mutex_unlock(&hub->lock);
+        while (sem_wait(&client->seat.woken) != 0)
+            continue;
+        counted_acquire(&client->seat.woken);
+        pthread_mutex_lock(&hub->lock);
+    }
+    note_awake(hub);
 }
 
 static void leave_waiting(struct sleep *sleep)
@@ -310,7 +332,7 @@ static void leave_waiting(struct sleep *sleep)
     struct hub *hub = sleep->client->seat.hub;
     if (sleep->is_over)
         return;
-    wake_from_waiting(hub, sleep->client);
+    wake_from_waiting(hub, sleep->client, false);
     if (!hub->driver)
         resign(hub);
     hub_release(hub);
@@ -322,7 +344,7 @@ static struct timespec timespec_at(uint64_t time_ns)
     return (struct timespec){.tv_sec = (time_t)(time_ns / 1000000000), .tv_nsec = (long)(time_ns % 1000000000)};
 }
 
-/* Sleep until the driver has news for this handle, or makes this thread the next driver. */
+/* Sleep until the driver has news for this handle, or makes this thread the next driver. A signal may end it early. */
 static void follow(struct areg_client *client, uint64_t until_ns)
 {
     struct hub_seat *seat = &client->seat;
@@ -330,17 +352,16 @@ static void follow(struct areg_client *client, uint64_t until_ns)
     seat->is_waiting = true;
     seat->waiting_next = hub->waiting;
     hub->waiting = client;
-    wake_others(hub);
+    const int cancel_state = seat->cancel_state;
     const struct timespec until = timespec_at(until_ns);
+    hub_release(hub);
     __attribute__((cleanup(leave_waiting))) struct sleep sleep = {.client = client};
-    pthread_setcancelstate(seat->cancel_state, NULL);
-    int rc = 0;
-    while (seat->is_waiting && rc == 0)
-        rc = until_ns == UINT64_MAX ? pthread_cond_wait(&seat->woken, &hub->lock)
-                                    : pthread_cond_timedwait(&seat->woken, &hub->lock, &until);
+    pthread_setcancelstate(cancel_state, NULL);
+    const int rc =
+        until_ns == UINT64_MAX ? sem_wait(&seat->woken) : sem_clockwait(&seat->woken, CLOCK_MONOTONIC, &until);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     sleep.is_over = true;
-    wake_from_waiting(hub, client);
+    wake_from_waiting(hub, client, rc == 0);
 }
 
 /*
@@ -359,7 +380,7 @@ static void gather(struct hub *hub)
     if (yield_count == YIELD_COUNT_MAX) {
         pthread_mutex_lock(&hub->lock);
         for (int rc = 0; rc == 0 && atomic_load(&hub->waking_count) > 0;)
-            rc = pthread_cond_timedwait(&hub->driver->seat.woken, &hub->lock, &until);
+            rc = pthread_cond_timedwait(&hub->gathered, &hub->lock, &until);
         hub_release(hub);
     }
     sched_yield();

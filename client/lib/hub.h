@@ -17,6 +17,7 @@
 #include "net/socket/dealers.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -48,7 +49,7 @@ struct hub_seat {
     struct areg_client *touched_next;
     struct areg_client *waiting_next;
     struct areg_client *woken_next;
-    pthread_cond_t woken;
+    sem_t woken;    /* posted once for each time that another thread ends `is_waiting` */
     int event_fd;   /* readable: areg_run() has something to do, though no socket says so; -1: areg_fd() is not used */
     int watched_fd; /* what areg_fd() gives out: readable with event_fd, or with any socket; -1: none yet */
     bool is_event_set;

@@ -59,6 +59,7 @@ struct hub {
     struct areg_client *woken;  /* to be signalled when the lock is released */
     atomic_bool has_interrupts; /* some handle was interrupted, and may need waking */
     atomic_uint waking_count;   /* threads that were woken or have entered a call, and wait for the lock */
+    pthread_cond_t gathered;    /* for a driver that waits for these threads */
     atomic_bool has_gathered;   /* a driver has already waited for these threads */
 
     struct throttle throttle;
@@ -70,6 +71,8 @@ struct hub {
     struct line lines[DEALER_COUNT_MAX];
 };
 
+/** The hubs that the process has now. */
+unsigned hub_table_count(void);
 /** Wake the threads that have news, and release the lock. */
 void hub_release(struct hub *hub);
 /** A put ends when a quorum has its fragments. Before the handle is closed, send the other hosts theirs, too. */

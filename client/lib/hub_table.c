@@ -23,7 +23,7 @@
  */
 static pthread_mutex_t process_lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
 static struct hub *hubs[AREG_HUB_COUNT_MAX]; /* NULL: it has no handle */
-static unsigned hub_count;
+static atomic_uint hub_count;
 static _Atomic uint64_t failed_allocation_ns; /* the last one since the first hub was created; or 0 */
 
 static void init_lock(struct hub *hub)
@@ -101,6 +101,11 @@ static enum areg_error hub_create(unsigned index)
     made->index = index;
     made->wake_ns = made->timer_ns = UINT64_MAX;
     init_lock(made);
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&made->gathered, &monotonic);
+    pthread_condattr_destroy(&monotonic);
     hubs[index] = made;
     return AREG_OK;
 }
@@ -113,6 +118,7 @@ static void hub_destroy(struct hub *hub, uint32_t linger_ms)
         dealers_free(hub->dealers);
     } else {
         dealers_destroy(hub->dealers, linger_ms);
+        pthread_cond_destroy(&hub->gathered);
         pthread_mutex_destroy(&hub->lock);
     }
     free(hub);
@@ -124,11 +130,7 @@ static void init_seat(struct areg_client *client, struct hub *hub, uint32_t numb
     *seat = (struct hub_seat){
         .hub = hub, .number = number, .wake_ns = UINT64_MAX, .alarm_ns = UINT64_MAX, .event_fd = -1, .watched_fd = -1};
     memset(seat->peers, 0xFF, sizeof seat->peers);
-    pthread_condattr_t monotonic;
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&seat->woken, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    sem_init(&seat->woken, 0, 0);
 }
 
 enum areg_error hub_join(struct areg_client *client, unsigned hub_index)
@@ -160,6 +162,11 @@ enum areg_error hub_join(struct areg_client *client, unsigned hub_index)
 uint64_t hub_generation(const struct areg_client *client)
 {
     return client->seat.hub->generation;
+}
+
+unsigned hub_table_count(void)
+{
+    return atomic_load_explicit(&hub_count, memory_order_relaxed);
 }
 
 unsigned hub_index_of(const struct areg_client *client)
@@ -204,7 +211,7 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms)
         return;
     if (!hub->is_inherited) {
         hub_drain(client, clock_now_ns() + UINT64_C(1000000) * linger_ms);
-        pthread_cond_destroy(&seat->woken); /* in a child, this would wait for ever for a thread of the parent */
+        sem_destroy(&seat->woken);
     }
     if (hub->is_inherited ? --hub->client_count == 0 : leave(client))
         hub_destroy(hub, linger_ms);

@@ -171,6 +171,7 @@ static void post(struct areg_client *client, uint16_t line_index, uint64_t now_n
 {
     struct hub *hub = client->seat.hub;
     struct line *line = &hub->lines[line_index];
+    link_set_sharer_count(line->link, (unsigned)u64_max(hub_table_count(), 1));
     if (!dealers_is_up(hub->dealers, line_index) || link_post_request(line->link, now_ns, request) != AREG_OK)
         return;
     if (!line->opener)

@@ -9,6 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An idle handle does not follow changes of the cluster. So a worker that was idle for this long is cloned anew. */
+#define STALE_NS (2 * SECOND)
+
 /* An operation goes from a worker's `inbox` to its `running`, and then to the handle's seat. */
 struct offloaded {
     struct hub_item item; /* first; links it in each of these lists */
@@ -25,6 +28,7 @@ struct worker {
     struct areg_client *client; /* the thread's; NULL: it is not running */
     pthread_t thread;
     unsigned load;        /* operations whose outcomes the owner has not delivered */
+    uint64_t used_ns;     /* when it has last delivered one */
     pthread_mutex_t lock; /* for `inbox`; and `client` lives while `is_stopping` is set under it */
     struct hub_item *inbox;
     atomic_bool is_stopping;
@@ -115,7 +119,7 @@ static bool start(struct areg_client *client, struct worker *worker)
 {
     const unsigned number = (unsigned)(worker - client->offload->workers);
     const unsigned hub_index = (hub_index_of(client) + 1 + number) % AREG_HUB_COUNT_MAX;
-    *worker = (struct worker){.owner = client, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *worker = (struct worker){.owner = client, .used_ns = clock_now_ns(), .lock = PTHREAD_MUTEX_INITIALIZER};
     if (areg_clone_on_hub(&worker->client, client, hub_index) != AREG_OK)
         return false;
     if (thread_start(&worker->thread, NULL, run, worker) == 0) {
@@ -127,12 +131,35 @@ static bool start(struct areg_client *client, struct worker *worker)
     return false;
 }
 
+static void ask_to_stop(struct worker *worker)
+{
+    pthread_mutex_lock(&worker->lock);
+    worker->is_stopping = true;
+    hub_interrupt(worker->client);
+    pthread_mutex_unlock(&worker->lock);
+}
+
+static void join(struct offload *offload, struct worker *worker)
+{
+    int cancel_state;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    CHECK(pthread_join(worker->thread, NULL) == 0);
+    pthread_setcancelstate(cancel_state, NULL);
+    worker->client = NULL;
+    for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
+        offload->counters[counter] += worker->counters[counter];
+}
+
 /* A further worker starts only when all others are busy. */
 static struct worker *choose_worker(struct areg_client *client)
 {
     struct worker *idlest = NULL;
     for (struct worker *worker = client->offload->workers;
          worker < client->offload->workers + client->hub_count && !(idlest && idlest->load == 0); worker++) {
+        if (worker->client && worker->load == 0 && clock_now_ns() > worker->used_ns + STALE_NS) {
+            ask_to_stop(worker);
+            join(client->offload, worker);
+        }
         if (!worker->client && !start(client, worker))
             break;
         if (!idlest || worker->load < idlest->load)
@@ -183,6 +210,7 @@ bool offload_next_done(struct areg_client *client, struct client_done *done)
         return false;
     client->seat.returned = offloaded->item.next;
     offloaded->worker->load--;
+    offloaded->worker->used_ns = clock_now_ns();
     client->offload->load--;
     *done = offloaded->done;
     ((struct ticket *)done->context)->offloaded = NULL;
@@ -200,8 +228,9 @@ uint64_t offload_counter(const struct areg_client *client, enum areg_counter cou
     if (!client->offload || counter >= AREG_COUNT_END)
         return 0;
     uint64_t count = client->offload->counters[counter];
-    for (unsigned i = 0; i < AREG_HUB_COUNT_MAX && client->offload->workers[i].client; i++)
-        count += areg_counter(client->offload->workers[i].client, counter);
+    for (unsigned i = 0; i < client->hub_count; i++)
+        if (client->offload->workers[i].client)
+            count += areg_counter(client->offload->workers[i].client, counter);
     return count;
 }
 
@@ -209,29 +238,18 @@ uint64_t offload_counter(const struct areg_client *client, enum areg_counter cou
 void offload_stop(struct areg_client *client)
 {
     struct offload *offload = client->offload;
-    unsigned count = 0;
-    for (; offload && count < AREG_HUB_COUNT_MAX && offload->workers[count].client; count++) {
-        struct worker *worker = &offload->workers[count];
-        pthread_mutex_lock(&worker->lock);
-        worker->is_stopping = true;
-        hub_interrupt(worker->client);
-        pthread_mutex_unlock(&worker->lock);
-    }
-    int cancel_state;
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
-    for (unsigned i = 0; i < count; i++) {
-        CHECK(pthread_join(offload->workers[i].thread, NULL) == 0);
-        offload->workers[i].client = NULL;
-        for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
-            offload->counters[counter] += offload->workers[i].counters[counter];
-    }
-    pthread_setcancelstate(cancel_state, NULL);
+    for (unsigned i = 0; offload && i < client->hub_count; i++)
+        if (offload->workers[i].client)
+            ask_to_stop(&offload->workers[i]);
+    for (unsigned i = 0; offload && i < client->hub_count; i++)
+        if (offload->workers[i].client)
+            join(offload, &offload->workers[i]);
 }
 
 /* In a forked child, the workers' lists may be inconsistent, so their memory is never freed. */
 void offload_destroy(struct areg_client *client)
 {
-    if (client->offload && !client->offload->workers[0].client)
+    if (client->offload && !hub_is_inherited(client))
         free(client->offload);
     client->offload = NULL;
 }

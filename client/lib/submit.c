@@ -478,10 +478,13 @@ enum areg_error areg_submit(struct areg_client *client, const struct areg_reques
         return handle_may_block(client);
     if (client->is_closing)
         return handle_detail(client, AREG_EINVAL, "the handle is being closed");
-    hub_lock(client);
-    const unsigned room = client_room(client->engine);
-    client->seat.is_held_back = count > 1;
-    hub_unlock(client);
+    unsigned room = 1; /* The engine itself refuses a single one. */
+    if (count > 1) {
+        hub_lock(client);
+        room = client_room(client->engine);
+        client->seat.is_held_back = true;
+        hub_unlock(client);
+    }
     const enum areg_error error = submit_all(client, requests, count, room, ids);
     if (count == 1 && client->seat.watched_fd < 0)
         return error;

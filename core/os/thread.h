@@ -1,4 +1,4 @@
-/* Starts the library's own threads. */
+/* Small tools for the library's threads. */
 #ifndef CORE_OS_THREAD_H
 #define CORE_OS_THREAD_H
 
@@ -15,6 +15,16 @@ static inline int thread_start(pthread_t *thread, const pthread_attr_t *attribut
     const int rc = pthread_create(thread, attributes, run, arg);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rc;
+}
+
+/** For a loop that waits for another core. */
+static inline void thread_pause(void)
+{
+#if defined(__x86_64__) || defined(__i386__)
+    __builtin_ia32_pause();
+#elif defined(__aarch64__)
+    __asm__ volatile("isb");
+#endif
 }
 
 #endif
