@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 
 enum {
-    CONNECTION_BYTES = 384 << 10, /* the buffers of HTTP and TLS, a request, its stack, and an idle handle */
+    CONNECTION_BYTES = 416 << 10, /* the buffers of HTTP and TLS, a request, its stack, and an idle handle */
     PROCESS_BYTES = 96 << 20,     /* the code, and the buffers that the library keeps for reuse and for slow hosts */
     PROGRESS_BYTES = 64 << 10,
     SLOW_NS_PER_BYTE = 250, /* a client is slow once it is a second behind this pace */
@@ -44,10 +44,13 @@ struct connection {
 void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max)
 {
     const uint64_t count_max = memory_bytes >> 20;
-    const uint64_t shared_bytes = memory_bytes - count_max * CONNECTION_BYTES - PROCESS_BYTES;
+    const uint64_t block_count = u64_min(memory_bytes / 64 / LARGE_BLOCK_BYTES, UINT16_MAX);
+    const uint64_t shared_bytes =
+        memory_bytes - count_max * CONNECTION_BYTES - block_count * LARGE_BLOCK_BYTES - PROCESS_BYTES;
     *admission = (struct admission){
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .connection_count_max = (unsigned)u64_min(connection_count_max, count_max),
+        .block_count = (unsigned)block_count,
         .shares[SHARE_WORK].bytes = shared_bytes / 5,
         .shares[SHARE_BUFFER].bytes = shared_bytes / 5,
         .shares[SHARE_STREAM].bytes = shared_bytes / 2,
@@ -56,6 +59,22 @@ void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned
     TAILQ_INIT(&admission->connections);
     for (unsigned i = 0; i < SHARE_COUNT; i++)
         TAILQ_INIT(&admission->shares[i].queue);
+}
+
+bool admission_take_block(struct admission *admission)
+{
+    pthread_mutex_lock(&admission->lock);
+    const bool has_one = admission->block_count > 0;
+    admission->block_count -= has_one;
+    pthread_mutex_unlock(&admission->lock);
+    return has_one;
+}
+
+void admission_give_block(struct admission *admission)
+{
+    pthread_mutex_lock(&admission->lock);
+    admission->block_count++;
+    pthread_mutex_unlock(&admission->lock);
 }
 
 struct admission_figures admission_figures(struct admission *admission)

@@ -23,6 +23,7 @@ enum {
     GATEWAY_BYTES_MIN = 256 << 20,
     SPARE_CONNECTION_COUNT = 64,      /* beyond the limit, while evicted ones end */
     CONNECTION_BODY_BYTES = 16 << 10, /* a body or a reply of this size needs no share */
+    LARGE_BLOCK_BYTES = 512 << 10,    /* of a download, on its way to the socket */
 };
 
 enum share_kind {
@@ -50,6 +51,7 @@ struct admission_figures {
 struct admission {
     pthread_mutex_t lock;
     unsigned connection_count_max;
+    unsigned block_count; /* large blocks that are free */
     unsigned stranger_count;
     unsigned leaving_count;             /* evicted, but not yet destroyed */
     struct connection_list connections; /* without the evicted ones */
@@ -65,6 +67,9 @@ struct admission {
 
 void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max);
 struct admission_figures admission_figures(struct admission *admission);
+/** False: all large blocks are in use. */
+bool admission_take_block(struct admission *admission);
+void admission_give_block(struct admission *admission);
 /** Shut down all connections, and end their waits. */
 void admission_evict_all(struct admission *admission);
 

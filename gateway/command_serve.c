@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 enum {
-    TICK_MS = 100,
+    TICK_MS = 20,
     PROBE_MS = 2000,
     STOP_MS = 10000,
     OWN_DESCRIPTOR_COUNT = 384, /* for the hosts, the metrics' server and files */
@@ -161,11 +161,15 @@ static void note_probe(struct service *service, enum areg_error error)
     service->has_refused_pool &= error != AREG_OK;
 }
 
-/* False: a signal has asked to stop. */
+/*
+ * The thread of a request moves its own data, which spares a switch of threads for each reply of a host. This thread
+ * only sends what is left. False: a signal has asked to stop.
+ */
 static bool tick(struct service *service)
 {
-    areg_run(service->client, TICK_MS);
-    const int number = sigtimedwait(&service->signals, NULL, &(struct timespec){0});
+    areg_run(service->client, AREG_NO_WAIT);
+    handles_tend(&service->gateway.handles);
+    const int number = sigtimedwait(&service->signals, NULL, &(struct timespec){.tv_nsec = TICK_MS * MS});
     if (number == SIGHUP)
         reload(service);
     return number != SIGTERM && number != SIGINT;

@@ -6,50 +6,14 @@
 /* The load of a full hub: so many small requests, or one large transfer. */
 enum { FULL_LOAD = 32 };
 
-/* ---------------------------------------------------------------- drivers */
-
-/** Moves a hub's pieces while their requests compute digests or wait for their clients. */
-struct hub_driver {
-    struct areg_client *client;
-    pthread_t thread;
-    atomic_bool is_stopping;
-};
-
-static void *drive(void *arg)
+void handles_tend(struct handles *handles)
 {
-    enum { WAIT_MS = 60000 };
-    struct hub_driver *driver = arg;
-    while (!driver->is_stopping)
-        areg_run(driver->client, WAIT_MS);
-    return NULL;
-}
-
-/* NULL: there is no memory, descriptor or thread. */
-static struct hub_driver *driver_start(struct areg_client *model, unsigned hub_index)
-{
-    struct hub_driver *driver = calloc(1, sizeof *driver);
-    if (!driver)
-        return NULL;
-    if (areg_clone_on_hub(&driver->client, model, hub_index) == AREG_OK &&
-        pthread_create(&driver->thread, NULL, drive, driver) == 0) {
-        pthread_setname_np(driver->thread, "areg hub");
-        return driver;
+    for (unsigned i = 1; i < handles->hub_count; i++) {
+        pthread_mutex_lock(&handles->lock);
+        struct areg_client *keeper = handles->hubs[i].keeper;
+        pthread_mutex_unlock(&handles->lock);
+        areg_run(keeper, AREG_NO_WAIT);
     }
-    areg_close(driver->client);
-    free(driver);
-    return NULL;
-}
-
-/* NULL is allowed. */
-static void driver_stop(struct hub_driver *driver)
-{
-    if (!driver)
-        return;
-    driver->is_stopping = true;
-    areg_interrupt(driver->client);
-    pthread_join(driver->thread, NULL);
-    areg_close(driver->client);
-    free(driver);
 }
 
 /* ---------------------------------------------------------------- closing unused handles */
@@ -75,10 +39,10 @@ static void close_unused(struct handles *handles)
         for (struct areg_client *client; (client = take_unused(handles, hub));)
             areg_close(client);
         pthread_mutex_lock(&handles->lock);
-        struct hub_driver *unused = hub->load == 0 && hub->idle_count == 0 ? hub->driver : NULL;
-        hub->driver = unused ? NULL : hub->driver;
+        struct areg_client *unused = hub->load == 0 && hub->idle_count == 0 ? hub->keeper : NULL;
+        hub->keeper = unused ? NULL : hub->keeper;
         pthread_mutex_unlock(&handles->lock);
-        driver_stop(unused);
+        areg_close(unused);
     }
 }
 
@@ -130,7 +94,8 @@ struct areg_client *handles_take(struct handles *handles, struct loan *loan)
     loan->generation = handles->generation;
     loan->hub_index = choose_hub(handles);
     struct hub_handles *hub = &handles->hubs[loan->hub_index];
-    if (loan->hub_index > 0 && !hub->driver && !(hub->driver = driver_start(handles->model, loan->hub_index))) {
+    if (loan->hub_index > 0 && !hub->keeper &&
+        areg_clone_on_hub(&hub->keeper, handles->model, loan->hub_index) != AREG_OK) {
         loan->hub_index = 0;
         hub = handles->hubs;
     }
@@ -184,7 +149,7 @@ unsigned handles_hub_count(struct handles *handles)
     unsigned count = 1;
     pthread_mutex_lock(&handles->lock);
     for (unsigned i = 1; i < handles->hub_count; i++)
-        count += handles->hubs[i].driver != NULL;
+        count += handles->hubs[i].keeper != NULL;
     pthread_mutex_unlock(&handles->lock);
     return count;
 }
@@ -194,7 +159,7 @@ void handles_fini(struct handles *handles)
     for (struct hub_handles *hub = handles->hubs; hub < handles->hubs + handles->hub_count; hub++) {
         while (hub->idle_count > 0)
             areg_close(hub->idle[--hub->idle_count]);
-        driver_stop(hub->driver);
+        areg_close(hub->keeper);
         free((void *)hub->idle);
     }
     areg_close(handles->model);

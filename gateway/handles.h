@@ -2,7 +2,6 @@
  * The pool of client handles that requests borrow, on up to one hub for each core (areg.h).
  *
  * A hub is filled before the next one is used, so that small requests share packets. One large transfer fills a hub.
- * The gateway's main thread drives hub 0 between requests. Each further hub has a thread for that while it is in use.
  */
 #ifndef GATEWAY_HANDLES_H
 #define GATEWAY_HANDLES_H
@@ -10,16 +9,15 @@
 #include <areg.h>
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 /** The handles of one hub. */
 struct hub_handles {
     struct areg_client **idle; /* a stack */
     size_t idle_count;
     size_t idle_room;
-    size_t unused_count;       /* at its bottom, since the last refresh */
-    unsigned load;             /* of the lent ones */
-    struct hub_driver *driver; /* NULL: there is none */
+    size_t unused_count;        /* at its bottom, since the last refresh */
+    unsigned load;              /* of the lent ones */
+    struct areg_client *keeper; /* for handles_tend(), while a hub other than hub 0 is in use; else NULL */
 };
 
 /** A zeroed pool is empty. It lends nothing before handles_refresh(), and `hub_count` must be set by then. */
@@ -45,6 +43,8 @@ struct loan {
 void handles_refresh(struct handles *handles, struct areg_client *current);
 /** The same, but close all other handles: the idle ones now, and the lent ones when they return. */
 void handles_replace(struct handles *handles, struct areg_client *current);
+/** Send what the further hubs still have for slow hosts. For the thread that refreshes, many times a second. */
+void handles_tend(struct handles *handles);
 /** NULL: out of memory. */
 struct areg_client *handles_take(struct handles *handles, struct loan *loan);
 /** The handle is for a large transfer after all. True: its hub has more of those than another one. */

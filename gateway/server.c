@@ -16,8 +16,8 @@
 #define DISCARD_NS UINT64_C(10000000000)
 
 enum {
-    HTTP_BUFFER_BYTES = 96 << 10, /* for the heads of request and reply; the body arrives in half of it */
-    REPLY_BLOCK_BYTES = 128 << 10,
+    HTTP_BUFFER_BYTES = 192 << 10, /* for the heads of request and reply; the body arrives in half of it */
+    REPLY_BLOCK_BYTES = 64 << 10,
     UNSENT_BYTES_MAX = 512 << 10, /* in the kernel, which would otherwise keep 4 MiB for each slow client */
     STACK_BYTES = 1 << 20,
     SILENCE_MS = 2000,
@@ -29,6 +29,7 @@ struct exchange {
     struct MHD_Connection *http;
     bool has_head;
     bool has_unread_body;
+    bool has_large_block;
     struct request request;
 };
 
@@ -91,13 +92,24 @@ static bool add_headers(struct MHD_Response *response, struct request *request)
     return is_added;
 }
 
+/* Each block costs two system calls. Only a few downloads get a large one, since each keeps it however slow it is. */
+static size_t choose_block_bytes(struct exchange *exchange)
+{
+    struct request *request = &exchange->request;
+    if (!request->client) /* HEAD and 304 have only a length. */
+        return 1;
+    exchange->has_large_block = request->reply.produce && request->transfer.object_bytes > 0 &&
+                                admission_take_block(&request->gateway->admission);
+    return exchange->has_large_block ? LARGE_BLOCK_BYTES : REPLY_BLOCK_BYTES;
+}
+
 static bool send_reply(struct exchange *exchange)
 {
     struct request *request = &exchange->request;
     struct reply *reply = &request->reply;
     if (request->error && !dispatch_refuse(request))
         return false;
-    const size_t block_bytes = request->client ? REPLY_BLOCK_BYTES : 1; /* HEAD and 304 have only a length. */
+    const size_t block_bytes = choose_block_bytes(exchange);
     struct MHD_Response *response =
         reply->produce ? MHD_create_response_from_callback(reply->bytes, block_bytes, produce, exchange, NULL)
                        : MHD_create_response_from_buffer(reply->body.bytes, reply->body.at, MHD_RESPMEM_PERSISTENT);
@@ -243,6 +255,8 @@ static void end_exchange(void *arg, struct MHD_Connection *http, void **context,
     dispatch_release(request);
     draft_close(&request->reply.body);
     connection_release(request->connection, SHARE_BUFFER);
+    if (exchange->has_large_block)
+        admission_give_block(&gateway->admission);
     if (exchange->has_head) {
         report(exchange, request->error ? s3_error_row(request->error).status : status);
         gateway->request_count--;

@@ -63,6 +63,17 @@ enum s3_error transfer_release(struct request *request, struct areg_call *call)
     return request_call_outcome(request, error, call);
 }
 
+void transfer_note_moved(struct request *request, size_t bytes)
+{
+    enum { STEP_BYTES = 512 << 10 };
+    struct transfer *transfer = &request->transfer;
+    transfer->moved_bytes += bytes;
+    if (transfer->moved_bytes < STEP_BYTES || transfer->object_bytes <= PIECE_BYTES)
+        return;
+    transfer->moved_bytes = 0;
+    areg_run(request->client, AREG_NO_WAIT);
+}
+
 enum s3_error transfer_fail(struct request *request)
 {
     warn_of_spool(request);

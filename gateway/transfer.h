@@ -21,6 +21,8 @@ enum s3_error transfer_reserve(struct request *request, bool stays);
 enum s3_error transfer_release(struct request *request, struct areg_call *call);
 /** The error for a failed function of the spool. */
 enum s3_error transfer_fail(struct request *request);
+/** After bytes from the client or for it: now and then, move the pieces that are under way. */
+void transfer_note_moved(struct request *request, size_t bytes);
 void transfer_close(struct request *request);
 
 #endif

@@ -66,6 +66,7 @@ struct copy {
 /** See transfer.h. */
 struct transfer {
     uint64_t object_bytes; /* at most; 0: the request moves no large object from or to its client */
+    size_t moved_bytes;    /* since transfer_note_moved() has last moved pieces */
     bool lacks_spool;
     struct spool spool;
 };

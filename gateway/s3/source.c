@@ -129,5 +129,6 @@ enum s3_error source_produce(struct request *request, char *to, size_t *bytes)
     error = error ? error : source_take(request, *bytes, &data);
     if ((*bytes = data.bytes) > 0)
         memcpy(to, data.at, data.bytes);
+    transfer_note_moved(request, data.bytes);
     return error;
 }

@@ -117,6 +117,7 @@ enum s3_error writer_add(struct request *request, struct slice data)
     digests_add(&request->digests, data);
     if (request->transfer.object_bytes == 0)
         return fill(request, data.at, data.bytes);
+    transfer_note_moved(request, data.bytes);
     while (!error && data.bytes > 0) {
         if (spool_bytes(&request->transfer.spool) == 0 && transfer_stays(request)) {
             error = transfer_reserve(request, true);

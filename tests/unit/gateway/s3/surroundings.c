@@ -245,6 +245,12 @@ enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client
     return error;
 }
 
+enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client *client, uint32_t hub_index)
+{
+    (void)hub_index;
+    return areg_clone(copy, client);
+}
+
 void areg_close(struct areg_client *client)
 {
     let_go(client);

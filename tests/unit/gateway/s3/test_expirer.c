@@ -53,7 +53,7 @@ int __wrap_pthread_cond_timedwait(pthread_cond_t *woken, pthread_mutex_t *lock, 
 static void start_with(uint64_t day_s)
 {
     surroundings_reset();
-    gateway = (struct gateway){.handles.lock = PTHREAD_MUTEX_INITIALIZER};
+    gateway = (struct gateway){.handles = {.lock = PTHREAD_MUTEX_INITIALIZER, .hub_count = 1}};
     sem_init(&is_waiting, 0, 0);
     assert_true(expirer_start(&gateway, day_s));
     sem_wait(&is_waiting);

@@ -62,7 +62,7 @@ static int start(void **state)
     surroundings_reset();
     gateway = (struct gateway){.endpoint = "http://gateway",
                                .users_lock = PTHREAD_MUTEX_INITIALIZER,
-                               .handles.lock = PTHREAD_MUTEX_INITIALIZER,
+                               .handles = {.lock = PTHREAD_MUTEX_INITIALIZER, .hub_count = 1},
                                .expirer = {.lock = PTHREAD_MUTEX_INITIALIZER, .woken = PTHREAD_COND_INITIALIZER}};
     admission_init(&gateway.admission, GATEWAY_BYTES_MIN, 10);
     add_users();
