@@ -1,7 +1,6 @@
 #include "sim/reads.h"
 
 #include "codec/checksum.h"
-#include "core/ablation.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -96,7 +95,7 @@ static void plan_step(struct sim *sim, const struct late_read *read)
 static bool misses_cache(struct sim *sim, const struct request *request)
 {
     return sim->options.late_reads == SIM_CALLS_ON && replica_reads_registers(request) &&
-           !SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && fault_is_on(sim, FAULT_DISK) && random_below(&sim->random, 2);
+           fault_is_on(sim, FAULT_DISK) && random_below(&sim->random, 2);
 }
 
 void reads_take(struct sim *sim, const struct sim_caller *from, const struct request *request, struct slice header)
@@ -152,10 +151,10 @@ void reads_go_on(struct sim *sim, uint32_t host_index, uint32_t read_number)
         plan_step(sim, read);
         return;
     }
-    /* A fragment that has replaced the fetched one is mostly in the cache. */
-    struct fragment_fetch *fetch = read->fetch.is_done && random_below(&sim->random, 4) == 0 ? NULL : &read->fetch;
     if (!heartbeats_intercept(sim, &read->caller, &read->request) &&
-        !answer(sim, &read->caller, &read->request, fetch)) {
+        !answer(sim, &read->caller, &read->request, &read->fetch)) {
+        if (read->fetch.done_count >= FETCH_COUNT_MAX)
+            broken(sim, "fetch", "host %s fetches for one read again and again", host->id.text);
         read->is_fetched = false;
         plan_step(sim, read);
         return;

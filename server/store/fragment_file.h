@@ -129,7 +129,7 @@ void fragment_file_reclaim_end(struct fragment_file *file);
 enum areg_error fragment_file_read(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                    uint8_t *to, size_t bytes) MUST_USE;
 /** Likewise, but only from the page cache. False: it lacks some bytes, or the file system cannot tell. */
-bool fragment_file_read_cached(const struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
+bool fragment_file_read_cached(struct fragment_file *file, const struct extent *extents, uint32_t extent_count,
                                uint8_t *to, size_t bytes) MUST_USE;
 /** Likewise, but only the checksum, and past the page cache if that is allowed. It ends no stream. */
 enum areg_error fragment_file_checksum(const struct fragment_file *file, const struct extent *extents,

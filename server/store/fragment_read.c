@@ -39,10 +39,16 @@ static bool has_fetched(const struct fragment_fetch *fetch, const struct stored_
                               PLANTED(PLANT_FETCHED_OTHER_FRAGMENT));
 }
 
+static bool tries_cache(const struct fragment_fetch *fetch, const struct stored_entry *entry)
+{
+    return fetch->is_done || entry->fragment_bytes <= fetch->cached_bytes_max;
+}
+
 static enum areg_error defer(struct fragment_fetch *fetch, const struct stored_entry *entry)
 {
     slice_unref(&fetch->fragment);
     *fetch = (struct fragment_fetch){.cached_bytes_max = fetch->cached_bytes_max,
+                                     .done_count = fetch->done_count,
                                      .place = entry->place,
                                      .fragment_bytes = entry->fragment_bytes,
                                      .checksum = entry->entry.fragment_checksum};
@@ -56,12 +62,14 @@ enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_en
     CHECK(entry->place != 0);
     if (entry->fragment_bytes == 0)
         return store_fragment_verify(txn, entry);
-    struct fragment_fetch *const fetch = entry->place == PLACE_INLINE ? NULL : txn->fetch;
+    struct fragment_fetch *fetch = entry->place == PLACE_INLINE ? NULL : txn->fetch;
     if (fetch && has_fetched(fetch, entry)) {
         *fragment = slice_ref(fetch->fragment);
         return fetch->error;
     }
-    if (fetch && (entry->fragment_bytes > fetch->cached_bytes_max || !backend->fragment_get_cached))
+    if (fetch && fetch->done_count >= FETCH_COUNT_MAX)
+        fetch = NULL;
+    if (fetch && !(backend->fragment_get_cached && tries_cache(fetch, entry)))
         return defer(fetch, entry);
     uint8_t *const to = make_room(entry->fragment_bytes, fragment);
     if (!to)
@@ -92,4 +100,5 @@ void store_fragment_fetch(struct store *store, struct fragment_fetch *fetch)
     /* From store_fragment_get(), AREG_EBUSY would ask for another fetch. */
     fetch->error = keep_if_intact(error == AREG_EBUSY ? AREG_ENOMEM : error, fetch->checksum, &fetch->fragment);
     fetch->is_done = true;
+    fetch->done_count++;
 }

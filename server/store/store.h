@@ -300,9 +300,12 @@ enum areg_error store_register_delete_hidden(struct store_txn *txn, uint32_t slo
 enum areg_error store_fragment_get(struct store_txn *txn, const struct stored_entry *entry,
                                    struct slice *fragment) MUST_USE;
 
+enum { FETCH_COUNT_MAX = 3 };
+
 /** A read of one fragment that another thread makes (docs/internals/store.md, "Readers"). All zero at first. */
 struct fragment_fetch {
     uint32_t cached_bytes_max; /* a larger fragment is fetched without a look into the page cache */
+    unsigned done_count;       /* of the fetches for this request */
     uint64_t place;            /* 0: there is nothing to fetch */
     uint32_t fragment_bytes;
     uint32_t checksum;
@@ -314,6 +317,9 @@ struct fragment_fetch {
  * Let a read transaction wait for no fragment, until this is called with NULL. If store_fragment_get() would have to
  * wait, it names the fragment in `fetch`, and returns AREG_EBUSY. If `fetch` has the result for its fragment, it
  * returns that. Such a transaction must have begun after store_fragment_fetch() has returned.
+ *
+ * A busy writer cannot starve a read. If the fetched fragment was replaced, its successor is taken from the cache
+ * whatever its size. After FETCH_COUNT_MAX fetches, the transaction does wait for it.
  */
 void store_defer_reads(struct store_txn *txn, struct fragment_fetch *fetch);
 /** On any thread, outside a transaction: read and check the fragment, which may have been deleted meanwhile. */

@@ -52,7 +52,7 @@ static void a_large_fragment_is_read_after_its_fetch(void **state)
     slice_unref(&fetch.fragment);
 }
 
-static void a_fragment_that_was_replaced_before_or_after_its_fetch_is_fetched_anew(void **state)
+static void a_fragment_that_was_replaced_before_or_after_its_fetch_is_read_anew(void **state)
 {
     struct bench *bench = *state;
     for (unsigned is_before = 0; is_before < 2; is_before++) {
@@ -66,11 +66,25 @@ static void a_fragment_that_was_replaced_before_or_after_its_fetch_is_fetched_an
         if (is_before)
             store_fragment_fetch(bench->store, &fetch);
         assert_int_equal(fetch.error, is_before ? AREG_ECORRUPT : AREG_OK);
-        assert_int_equal(try_read(bench, &fetch), AREG_EBUSY);
-        store_fragment_fetch(bench->store, &fetch);
+        if (try_read(bench, &fetch) == AREG_EBUSY) /* or else the cache has had the new one */
+            store_fragment_fetch(bench->store, &fetch);
         assert_int_equal(try_read(bench, &fetch), AREG_OK);
         slice_unref(&fetch.fragment);
     }
+}
+
+static void a_busy_writer_does_not_starve_a_read(void **state)
+{
+    struct bench *bench = *state;
+    struct fragment_fetch fetch = {0};
+    write_value(bench, "k", 1, SAMPLE_OUTSIDE_BYTES);
+    for (uint64_t z = 2; try_read(bench, &fetch) == AREG_EBUSY; z++) {
+        assert_true(fetch.done_count < FETCH_COUNT_MAX);
+        store_fragment_fetch(bench->store, &fetch);
+        write_value(bench, "k", z, SAMPLE_OUTSIDE_BYTES);
+    }
+    assert_true(fetch.done_count > 0);
+    slice_unref(&fetch.fragment);
 }
 
 static void a_fetch_finds_damage(void **state)
@@ -91,7 +105,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BENCH_CASES(a_fragment_in_its_record_needs_no_fetch),
         BENCH_CASES(a_large_fragment_is_read_after_its_fetch),
-        BENCH_CASES(a_fragment_that_was_replaced_before_or_after_its_fetch_is_fetched_anew),
+        BENCH_CASES(a_fragment_that_was_replaced_before_or_after_its_fetch_is_read_anew),
+        BENCH_CASES(a_busy_writer_does_not_starve_a_read),
         MEMORY_CASE(a_fetch_finds_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
