@@ -2,6 +2,7 @@
 
 #include "core/base/buffer.h"
 
+#include <errno.h>
 #include <malloc.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 enum {
     STREAM_BYTES_MIN = 16 << 20, /* of puts in a second */
+    RESTORE_COUNT = 3,           /* after a trim: the heap takes some seconds to fill again */
     KEPT_BYTES_MAX = 256 << 20,
     MMAP_THRESHOLD_BYTES_MAX = 32 << 20, /* malloc refuses a larger one */
     HUGE_PAGE_BYTES = 2 << 20,
@@ -83,14 +85,15 @@ void heap_tune(struct heap *heap, uint64_t memory_bytes)
 
 /*
  * A trim breaks huge pages into small ones, and the kernel takes minutes to join them again. Until then, a disk that
- * takes few runs of memory in one request needs many requests for each fragment. Untouched memory stays untouched.
+ * takes few runs of memory in one request needs many requests for each fragment. A range without pages stays empty.
  */
 static void restore_huge_pages(const struct heap *heap)
 {
     const uintptr_t begin = (heap->begin + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
     const uintptr_t end = (uintptr_t)sbrk(0) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
     for (uintptr_t at = begin; heap->begin != 0 && at < end; at += HUGE_PAGE_BYTES)
-        madvise((void *)at, HUGE_PAGE_BYTES, MADV_COLLAPSE); /* if it fails, small pages work, too */
+        if (madvise((void *)at, HUGE_PAGE_BYTES, MADV_COLLAPSE) != 0 && errno == ENOMEM)
+            return; /* Small pages work, too. */
 }
 
 /*
@@ -99,12 +102,15 @@ static void restore_huge_pages(const struct heap *heap)
  */
 void heap_tend(struct heap *heap, uint64_t put_bytes)
 {
-    if (put_bytes - heap->put_bytes >= STREAM_BYTES_MIN)
+    if (heap->restore_count > 0 && put_bytes - heap->put_bytes >= STREAM_BYTES_MIN) {
+        heap->restore_count--;
         restore_huge_pages(heap);
+    }
     heap->put_bytes = put_bytes;
     if (idle_meter_was_idle(&heap->idle_meter)) {
         buffer_keep_freed(0);
         malloc_trim(0);
+        heap->restore_count = RESTORE_COUNT;
     }
     buffer_keep_freed(heap->kept_bytes); /* This also replaces the default that the host's own clients have set. */
 }

@@ -12,8 +12,9 @@
 struct heap {
     size_t kept_bytes; /* of free memory, for the next fragments */
     struct idle_meter idle_meter;
-    uintptr_t begin;    /* of the heap; 0: the system has no huge pages */
-    uint64_t put_bytes; /* at the last heap_tend() */
+    uintptr_t begin;        /* of the heap; 0: the system has no huge pages */
+    uint64_t put_bytes;     /* at the last heap_tend() */
+    unsigned restore_count; /* how often the huge pages are still to be restored */
 };
 
 /** Call once, before the host serves. `memory_bytes` is the setting limits.memory; an eighth of it may stay with the
