@@ -54,6 +54,7 @@ struct peer {
     uint32_t shard;         /* of its last request for a register; UINT32_MAX: none */
     struct peer_link *link; /* NULL: it was forgotten */
     struct ledger *ledger;  /* its bytes queued in the socket */
+    uint64_t fetch_bytes;   /* of its large fragments at the readers */
     bool is_due;
     struct peer *due_next;
     struct parked_list parked[PARK_QUEUE_COUNT];
@@ -74,6 +75,7 @@ struct peers {
     struct round_robin parked[PARK_QUEUE_COUNT];
     uint64_t reply_bytes_max;
     atomic_uint_least64_t reply_bytes;
+    uint64_t fetch_bytes; /* of all peers */
     struct peer *buckets[BUCKET_COUNT];
 };
 
@@ -310,22 +312,22 @@ void peers_hint(struct peers *peers, uint64_t now_ns, const struct config_snapsh
 /* A peer may use 1/SHARE of the free memory for replies, so that many stalled peers still leave some for others. */
 enum { SHARE = 8 };
 
-uint64_t peers_reply_bytes_max(const struct peers *peers)
+static bool has_room(const struct peers *peers, const struct peer *peer, enum park_queue queue)
 {
-    return peers->reply_bytes_max;
-}
-
-static bool has_room(const struct peers *peers, const struct peer *peer, uint64_t reserved_bytes)
-{
-    const uint64_t used_bytes = used_reply_bytes(peers) + reserved_bytes;
+    const bool is_large = queue == PARK_LARGE_READER;
+    if (queue == PARK_INDEX_READER)
+        return true;
+    if (is_large && peers->fetch_bytes >= peers->reply_bytes_max / 2)
+        return false;
+    const uint64_t used_bytes = used_reply_bytes(peers) + (is_large ? peers->fetch_bytes : 0);
     const uint64_t socket_bytes = tcp_server_queued_bytes(peers->server, &peer->id, peer->ledger);
-    const uint64_t own_bytes = link_queued_bytes(peer->link) + socket_bytes;
+    const uint64_t own_bytes = link_queued_bytes(peer->link) + socket_bytes + (is_large ? peer->fetch_bytes : 0);
     return own_bytes < LINK_CLOG_BYTES && used_bytes + SHARE * own_bytes < peers->reply_bytes_max;
 }
 
 bool peers_have_room(const struct peers *peers, const struct peer *peer)
 {
-    return has_room(peers, peer, 0);
+    return has_room(peers, peer, PARK_MEMORY);
 }
 
 /** Wraps a payload, to subtract it from `reply_bytes` when it is released. */
@@ -414,7 +416,7 @@ void peers_park(struct peers *peers, enum park_queue queue, struct parked_read *
     peers->parked[queue].read_count++;
 }
 
-struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue, uint64_t reserved_bytes)
+struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue)
 {
     struct round_robin *round = &peers->parked[queue];
     const struct peer *passed = NULL; /* the first peer skipped; stop on reaching it again */
@@ -426,7 +428,7 @@ struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue
             peer_release(first);
             continue;
         }
-        if (!has_room(peers, first, reserved_bytes)) {
+        if (!has_room(peers, first, queue)) {
             enter_round(peers, queue, first);
             passed = passed ? passed : first;
             continue;
@@ -440,6 +442,23 @@ struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue
     }
     round->lacks_room = passed != NULL;
     return NULL;
+}
+
+static uint64_t large_bytes_of(const struct parked_read *read)
+{
+    return read->queue == PARK_LARGE_READER ? read->fetch.fragment_bytes : 0;
+}
+
+void peers_begin_fetch(struct peers *peers, const struct parked_read *read)
+{
+    peers->fetch_bytes += large_bytes_of(read);
+    read->from->fetch_bytes += large_bytes_of(read);
+}
+
+void peers_end_fetch(struct peers *peers, const struct parked_read *read)
+{
+    peers->fetch_bytes -= large_bytes_of(read);
+    read->from->fetch_bytes -= large_bytes_of(read);
 }
 
 bool peers_have_parked(const struct peers *peers)
@@ -459,7 +478,7 @@ void peers_destroy(struct peers *peers)
     while (peers->oldest)
         forget(peers, peers->oldest);
     for (enum park_queue queue = 0; queue < PARK_QUEUE_COUNT; queue++)
-        CHECK(!peers_next_parked(peers, queue, 0)); /* This releases the forgotten peers. */
+        CHECK(!peers_next_parked(peers, queue)); /* This releases the forgotten peers. */
     CHECK(!peers->due && atomic_load(&peers->reply_bytes) == 0);
     room_destroy(peers->room);
     free(peers);

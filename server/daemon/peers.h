@@ -56,15 +56,16 @@ void peer_release(struct peer *peer);
 
 /* ---------------------------------------------------------------- replies with fragments */
 
-/** The memory for all replies. */
-uint64_t peers_reply_bytes_max(const struct peers *peers);
 /** Whether there is memory for another reply with a fragment to this peer. */
 bool peers_have_room(const struct peers *peers, const struct peer *peer);
 /** Count a payload until its last reference is dropped; takes over the reference. */
 void peers_count_reply(struct peers *peers, struct slice *payload);
 
-/** What a parked read waits for. In each queue, peers take turns, and only those that have room for a reply. */
-enum park_queue { PARK_MEMORY, PARK_SMALL_READER, PARK_LARGE_READER, PARK_QUEUE_COUNT };
+/**
+ * What a parked read waits for: room for its reply, or a reader that warms the index or fetches a fragment. In each
+ * queue, peers take turns. Except for the index, only those with room for a reply get one.
+ */
+enum park_queue { PARK_MEMORY, PARK_INDEX_READER, PARK_SMALL_READER, PARK_LARGE_READER, PARK_QUEUE_COUNT };
 
 /** A request that is answered later, and the header that it was read from. */
 struct parked_read {
@@ -85,8 +86,14 @@ struct parked_read *parked_read_create(struct peer *from, struct slice header, c
 void parked_read_destroy(struct parked_read *read);
 /** Takes the read. If the queue is full, it is dropped, and the client retries. */
 void peers_park(struct peers *peers, enum park_queue queue, struct parked_read *read);
-/** Take the next read of a queue; NULL: none has room, if `reserved_bytes` more count as used. */
-struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue, uint64_t reserved_bytes);
+/** Take the next read of a queue; NULL: none has room. */
+struct parked_read *peers_next_parked(struct peers *peers, enum park_queue queue);
+/**
+ * A reader gets the read, or has returned it. In between, a large fragment counts like a queued reply, but only for
+ * further large fetches. Together these take at most half of the memory for replies, so small gets always go on.
+ */
+void peers_begin_fetch(struct peers *peers, const struct parked_read *read);
+void peers_end_fetch(struct peers *peers, const struct parked_read *read);
 
 /** Whether any reads wait for memory. New reads must then queue behind them. */
 bool peers_have_parked(const struct peers *peers);

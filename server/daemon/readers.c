@@ -31,9 +31,7 @@ struct reader_pool {
     struct reader *idle;      /* a stack, so that few threads are used, and stay in the CPU's caches */
     unsigned thread_count;
     struct reader threads[THREAD_COUNT_MAX];
-    /* The network thread's: submitted, and not taken back. */
-    unsigned read_count;
-    uint64_t bytes;
+    unsigned read_count; /* the network thread's: submitted, and not taken back */
 };
 
 struct readers {
@@ -54,7 +52,7 @@ static void append(struct read_list *list, struct parked_read *read)
 
 static unsigned pool_index(enum park_queue queue)
 {
-    CHECK(queue == PARK_SMALL_READER || queue == PARK_LARGE_READER);
+    CHECK(queue != PARK_MEMORY);
     return queue == PARK_LARGE_READER;
 }
 
@@ -154,16 +152,10 @@ bool readers_have_room(const struct readers *readers, enum park_queue queue)
     return readers->pools[pool_index(queue)].read_count < 2 * readers->options.thread_count_max;
 }
 
-uint64_t readers_large_bytes(const struct readers *readers)
-{
-    return readers->pools[pool_index(PARK_LARGE_READER)].bytes;
-}
-
 void readers_submit(struct readers *readers, struct parked_read *read)
 {
     struct reader_pool *pool = &readers->pools[pool_index(read->queue)];
     pool->read_count++;
-    pool->bytes += read->fetch.fragment_bytes;
     pthread_mutex_lock(&readers->lock);
     struct reader *idle = pool->idle;
     if (idle) {
@@ -188,11 +180,8 @@ struct parked_read *readers_take_done(struct readers *readers)
     readers->done.first = NULL;
     atomic_store(&readers->has_done, false);
     pthread_mutex_unlock(&readers->lock);
-    for (const struct parked_read *read = first; read; read = read->next) {
-        struct reader_pool *pool = &readers->pools[pool_index(read->queue)];
-        pool->read_count--;
-        pool->bytes -= read->fetch.fragment_bytes;
-    }
+    for (const struct parked_read *read = first; read; read = read->next)
+        readers->pools[pool_index(read->queue)].read_count--;
     return first;
 }
 

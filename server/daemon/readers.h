@@ -1,6 +1,6 @@
 /*
- * The reader threads, which wait for the disk in place of the network thread. A read fetches its fragment, or without
- * one warms the index for its request. Small and large reads have their own threads, so small ones pass large ones.
+ * The reader threads, which wait for the disk in place of the network thread. They fetch a fragment, or load the pages
+ * of the index that a request needs. Large fragments have threads of their own, so all other reads pass them.
  */
 #ifndef SERVER_DAEMON_READERS_H
 #define SERVER_DAEMON_READERS_H
@@ -22,12 +22,10 @@ enum areg_error readers_start(struct readers **readers, const struct readers_opt
 /** Wait for the running reads, and destroy all reads. NULL is allowed. */
 void readers_stop(struct readers *readers);
 
-/* The next four belong to the network thread. `queue` is PARK_SMALL_READER or PARK_LARGE_READER. */
+/* The next three belong to the network thread. `queue` is never PARK_MEMORY. */
 
 /** Whether another read may be submitted. A few wait for a thread, so that the disk is never idle. */
 bool readers_have_room(const struct readers *readers, enum park_queue queue);
-/** The size of the large fragments that were submitted, and not taken back. */
-uint64_t readers_large_bytes(const struct readers *readers);
 /** Takes the read, whose `queue` selects the threads. */
 void readers_submit(struct readers *readers, struct parked_read *read);
 /** The finished reads, oldest first, as a list that the caller then owns. */

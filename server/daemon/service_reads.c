@@ -8,7 +8,14 @@
 enum { READ_BYTES_PER_TURN = 1 << 20 };
 #define TURN_NS_MAX (20 * MS)
 
-/* LMDB maps the index, so a missing page shows only afterwards, as a page fault. */
+/* By then the client has mostly given up, or got the value from other hosts. If not, it asks again. */
+#define QUEUED_NS_MAX (10 * SECOND)
+
+/*
+ * LMDB maps the index, so a missing page shows only afterwards, as a page fault. A single one may be a page of the
+ * program. The index counts as cold after several, each within COLD_NS of the one before.
+ */
+enum { COLD_FAULT_COUNT = 3 };
 #define FAULT_LOOK_NS (10 * MS)
 #define COLD_NS (10 * SECOND)
 
@@ -21,7 +28,15 @@ bool service_has_time(const struct service *service)
 
 bool service_index_is_cold(const struct service *service)
 {
-    return service->now_ns < service->cold_until_ns;
+    return service->recent_fault_count >= COLD_FAULT_COUNT && service->now_ns < service->cold_until_ns;
+}
+
+static void note_faults(struct service *service, uint64_t count)
+{
+    if (count == 0)
+        return;
+    service->recent_fault_count = count + (service->now_ns < service->cold_until_ns ? service->recent_fault_count : 0);
+    service->cold_until_ns = service->now_ns + COLD_NS;
 }
 
 void service_look_for_faults(struct service *service)
@@ -30,8 +45,8 @@ void service_look_for_faults(struct service *service)
     if (!service->txn || now_ns < service->fault_look_ns + FAULT_LOOK_NS)
         return;
     const uint64_t fault_count = thread_fault_count();
-    if (fault_count > service->fault_count)
-        service->cold_until_ns = now_ns + COLD_NS;
+    if (service->fault_look_ns != 0) /* The faults of the start do not count. */
+        note_faults(service, fault_count - service->fault_count);
     service->fault_count = fault_count;
     service->fault_look_ns = now_ns;
 }
@@ -65,14 +80,9 @@ static bool is_get(const struct request *request)
     return request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAG;
 }
 
-/*
- * Even a cached large fragment goes to a reader: to copy and check it would delay small requests. But if it was
- * replaced during a fetch, the next one is taken from the cache, or else a busy writer could starve the read.
- */
-static uint32_t cached_bytes_max(const struct service *service, const struct fragment_fetch *fetch)
+/* Even a cached large fragment goes to a reader: to copy and check it would delay small requests. */
+static uint32_t cached_bytes_max(const struct service *service)
 {
-    if (fetch->is_done)
-        return UINT32_MAX;
     return service_index_is_cold(service) ? 0 : PIECE_BYTES_MAX;
 }
 
@@ -83,7 +93,7 @@ static enum areg_error read_store(struct service *service, const struct request 
     if (error || request->kind == MESSAGE_STATUS)
         return error ? error : service_answer_status(service, service->txn, request, reply);
     /* A page of keys leaves out a value that is not at hand, so it takes what the cache has. */
-    fetch->cached_bytes_max = request->kind == MESSAGE_GET_DATA ? cached_bytes_max(service, fetch) : UINT32_MAX;
+    fetch->cached_bytes_max = request->kind == MESSAGE_GET_DATA ? cached_bytes_max(service) : UINT32_MAX;
     store_defer_reads(service->txn, fetch);
     error = replica_read(service->host->replica, service->txn, request, reply);
     store_defer_reads(service->txn, NULL);
@@ -142,13 +152,18 @@ static void park(struct service *service, struct peer *from, const struct reques
     peers_park(service->peers, queue, read);
 }
 
+static bool must_await_memory(const struct service *service, const struct peer *from, const struct request *request)
+{
+    const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
+    return has_fragment && (peers_have_parked(service->peers) || !peers_have_room(service->peers, from));
+}
+
 void service_take_read(struct service *service, struct peer *from, const struct request *request)
 {
     struct fragment_fetch fetch = {0};
-    const bool has_fragment = request->kind == MESSAGE_GET_DATA && request->get_data.want != WANT_TAGS;
     if (service_index_is_cold(service) && replica_reads_registers(request))
-        park(service, from, request, PARK_SMALL_READER, &fetch);
-    else if (has_fragment && (peers_have_parked(service->peers) || !peers_have_room(service->peers, from)))
+        park(service, from, request, PARK_INDEX_READER, &fetch);
+    else if (must_await_memory(service, from, request))
         park(service, from, request, PARK_MEMORY, &fetch);
     else if (!answer(service, from, request, &fetch))
         park(service, from, request, queue_for(&fetch), &fetch);
@@ -159,6 +174,7 @@ void service_take_read(struct service *service, struct peer *from, const struct 
 static void submit(struct service *service, struct parked_read *read)
 {
     service->figures.fetch_count++;
+    peers_begin_fetch(service->peers, read);
     readers_submit(service->readers, read);
 }
 
@@ -167,6 +183,8 @@ static void answer_late(struct service *service, struct parked_read *read)
 {
     if (!peer_link_of(read->from)) {
         parked_read_destroy(read);
+    } else if (read->queue == PARK_INDEX_READER && must_await_memory(service, read->from, &read->request)) {
+        peers_park(service->peers, PARK_MEMORY, read);
     } else if (answer(service, read->from, &read->request, &read->fetch)) {
         if (is_get(&read->request))
             latency_add(&service->figures.reads, 1, read->arrived_ns, clock_now_ns());
@@ -184,8 +202,8 @@ void service_answer_fetched(struct service *service)
     CHECK(!service->txn);
     for (struct parked_read *read = readers_take_done(service->readers), *next; read; read = next) {
         next = read->next;
-        if (read->has_faulted)
-            service->cold_until_ns = service->now_ns + COLD_NS;
+        peers_end_fetch(service->peers, read);
+        note_faults(service, read->has_faulted);
         read->has_faulted = false;
         answer_late(service, read);
     }
@@ -194,21 +212,23 @@ void service_answer_fetched(struct service *service)
 bool service_answer_parked(struct service *service)
 {
     struct parked_read *read;
-    while (service_has_time(service) && (read = peers_next_parked(service->peers, PARK_MEMORY, 0)))
+    while (service_has_time(service) && (read = peers_next_parked(service->peers, PARK_MEMORY)))
         answer_late(service, read);
     return !service_has_time(service);
 }
 
-/* Large fetches take at most half of the memory for replies, and count as used only for further large ones. */
+/* Small fetches go before the index, because their requests have come earlier. */
 void service_start_fetches(struct service *service)
 {
-    struct readers *readers = service->readers;
-    struct parked_read *read;
-    while (readers_have_room(readers, PARK_SMALL_READER) &&
-           (read = peers_next_parked(service->peers, PARK_SMALL_READER, 0)))
-        submit(service, read);
-    while (readers_have_room(readers, PARK_LARGE_READER) &&
-           readers_large_bytes(readers) < peers_reply_bytes_max(service->peers) / 2 &&
-           (read = peers_next_parked(service->peers, PARK_LARGE_READER, readers_large_bytes(readers))))
-        submit(service, read);
+    for (enum park_queue queue = PARK_LARGE_READER; queue != PARK_MEMORY; queue--) {
+        struct parked_read *read;
+        while (readers_have_room(service->readers, queue) && (read = peers_next_parked(service->peers, queue))) {
+            if (service->now_ns < read->arrived_ns + QUEUED_NS_MAX) {
+                submit(service, read);
+            } else {
+                peers_note_due(service->peers, read->from); /* for the reply to a ping */
+                parked_read_destroy(read);
+            }
+        }
+    }
 }

@@ -47,9 +47,10 @@ struct service {
     unsigned prompt_get_count; /* gets of this turn that were never parked */
     uint64_t fault_count;      /* of the network thread, at `fault_look_ns` */
     uint64_t fault_look_ns;
-    uint64_t cold_until_ns; /* see service_index_is_cold() */
-    struct packet packet;   /* the packet being handled */
-    bool sender_is_admin;   /* of that packet; others may be limited to some keys */
+    uint64_t recent_fault_count; /* see service_index_is_cold() */
+    uint64_t cold_until_ns;
+    struct packet packet; /* the packet being handled */
+    bool sender_is_admin; /* of that packet; others may be limited to some keys */
     unsigned mutating_count;
     struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
 };

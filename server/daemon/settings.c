@@ -43,7 +43,7 @@ const struct setting SETTINGS[SETTING_COUNT] = {
     [SETTING_STORAGE_RESERVE] = {"storage.reserve", "reserve", "SIZE", FIELD(BYTES, reserve_bytes), "256 MiB",
         .reloads = true, .help = "keep SIZE of the disk free"},
     [SETTING_STORAGE_READERS] = {"storage.readers", "readers", "COUNT", FIELD(COUNT, reader_count), "8", "1", "32",
-        .help = "large reads that the disk gets at once; as many small ones pass them"},
+        .help = "threads that read large fragments; small ones have as many more"},
     [SETTING_LIMITS_INFLIGHT] = {"limits.inflight", NULL, NULL, FIELD(COUNT, inflight_max), "4096", "1", "4096",
         .reloads = true, .help = "requests that may wait for the disk; clients repeat further ones later"},
     [SETTING_LIMITS_MEMORY] = {"limits.memory", "memory", "SIZE", FIELD(BYTES, memory_bytes), "512 MiB", "64 MiB",

@@ -83,12 +83,49 @@ static void readers_that_are_gone_are_given_up_after_five_seconds(void **state)
 
     fixture->now_ns += 4 * SECOND;
     peers_send(fixture->peers, fixture->now_ns);
-    assert_null(peers_next_parked(fixture->peers, PARK_MEMORY, 0));
+    assert_null(peers_next_parked(fixture->peers, PARK_MEMORY));
     fixture->now_ns++;
     peers_send(fixture->peers, fixture->now_ns);
-    struct parked_read *read = peers_next_parked(fixture->peers, PARK_MEMORY, 0);
+    struct parked_read *read = peers_next_parked(fixture->peers, PARK_MEMORY);
     assert_non_null(read);
     assert_ptr_equal(read->from, greedy);
+    parked_read_destroy(read);
+}
+
+static void park(struct fixture *fixture, struct peer *peer, enum park_queue queue, uint32_t fragment_bytes)
+{
+    const struct request request = {.kind = MESSAGE_GET_DATA};
+    struct parked_read *read = parked_read_create(peer, (struct slice){0}, &request, fixture->now_ns);
+    read->fetch.fragment_bytes = fragment_bytes;
+    peers_park(fixture->peers, queue, read);
+}
+
+static void a_large_fetch_counts_for_its_peer_before_it_is_a_reply(void **state)
+{
+    struct fixture *fixture = *state;
+    struct peer *greedy = hear(fixture, "greedy");
+    park(fixture, greedy, PARK_LARGE_READER, LINK_CLOG_BYTES);
+    park(fixture, greedy, PARK_LARGE_READER, LINK_CLOG_BYTES);
+    struct parked_read *first = peers_next_parked(fixture->peers, PARK_LARGE_READER);
+    peers_begin_fetch(fixture->peers, first);
+    assert_null(peers_next_parked(fixture->peers, PARK_LARGE_READER));
+    assert_true(peers_have_room(fixture->peers, greedy)); /* for small gets */
+
+    peers_end_fetch(fixture->peers, first);
+    parked_read_destroy(first);
+    struct parked_read *second = peers_next_parked(fixture->peers, PARK_LARGE_READER);
+    assert_non_null(second);
+    parked_read_destroy(second);
+}
+
+static void a_look_up_in_the_index_needs_no_room(void **state)
+{
+    struct fixture *fixture = *state;
+    struct peer *greedy = hear(fixture, "greedy");
+    fill_room(fixture, greedy);
+    park(fixture, greedy, PARK_INDEX_READER, 0);
+    struct parked_read *read = peers_next_parked(fixture->peers, PARK_INDEX_READER);
+    assert_non_null(read);
     parked_read_destroy(read);
 }
 
@@ -138,6 +175,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_a_write_among_many_waits_and_for_a_part_of_its_round, set_up, tear_down),
         cmocka_unit_test_setup_teardown(ten_readers_that_take_no_replies_leave_room_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(readers_that_are_gone_are_given_up_after_five_seconds, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_fetch_counts_for_its_peer_before_it_is_a_reply, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_look_up_in_the_index_needs_no_room, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
