@@ -218,7 +218,7 @@ AREG_API enum areg_error areg_clone(struct areg_client **copy, struct areg_clien
 
 /*
  * A hub is one connection to each host, which its handles share. Only one thread at a time works for a hub, so each hub
- * uses at most one core. areg_open() takes hub 0, areg_clone() that of its model, and a handle never leaves its hub.
+ * uses at most one core. areg_open() takes hub 0, areg_clone() the original's, and a handle never leaves its hub.
  * Hubs are independent clients: their requests share no packets, and AREG_THROTTLE sees only one hub.
  */
 #define AREG_HUB_COUNT_MAX 64u
@@ -228,7 +228,7 @@ AREG_API enum areg_error areg_clone_on_hub(struct areg_client **copy, struct are
                                            uint32_t hub_index) AREG_MUST_USE;
 /**
  * Let one thread use several cores for objects, exports and imports. With a `hub_count` above 1, the handle starts up
- * to that many threads, each on another hub, which move the pieces and values of 64 KiB and more. The threads run no
+ * to that many threads, each on its own hub, which move the pieces and values of 64 KiB and more. The threads run no
  * callbacks, get no signals, and end in areg_close(). Clones begin with a count of 1. Since 0.4.0.
  *
  * Returns  AREG_EINVAL (not 1..AREG_HUB_COUNT_MAX, or inside a callback), AREG_EBUSY (operations or calls are under

@@ -275,8 +275,6 @@ enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client
 
 enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client *client, uint32_t hub_index)
 {
-    struct encryption *encryption = NULL;
-    int cancel_state;
     *copy = NULL;
     if (!client)
         return AREG_EINVAL;
@@ -284,6 +282,14 @@ enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client 
         return handle_may_block(client);
     if (hub_index >= AREG_HUB_COUNT_MAX)
         return handle_detail(client, AREG_EINVAL, "the index of a hub must be 0..63");
+    const enum areg_error error = handle_clone(copy, client, hub_index);
+    return error ? handle_detail(client, error, areg_strerror(error)) : AREG_OK;
+}
+
+enum areg_error handle_clone(struct areg_client **copy, struct areg_client *client, unsigned hub_index)
+{
+    struct encryption *encryption = NULL;
+    int cancel_state;
     const struct areg_options options = {.inflight_max = client->ticket_max};
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     enum areg_error error = client->encryption ? encryption_copy(&encryption, client->encryption) : AREG_OK;
@@ -294,7 +300,7 @@ enum areg_error areg_clone_on_hub(struct areg_client **copy, struct areg_client 
     else
         (*copy)->encryption = encryption;
     pthread_setcancelstate(cancel_state, NULL);
-    return error ? handle_detail(client, error, areg_strerror(error)) : AREG_OK;
+    return error;
 }
 
 static bool has_calls(const struct areg_client *client)

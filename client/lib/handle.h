@@ -107,6 +107,8 @@ struct areg_client {
 /** For the project's own programs. The keyring is referenced; NULL: open connections. Errors as areg_open(). */
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring) MUST_USE;
+/** areg_clone_on_hub() for any hub, without checks, and without a detail. */
+enum areg_error handle_clone(struct areg_client **copy, struct areg_client *client, unsigned hub_index) MUST_USE;
 /** The name of the handle's pool, or "" for the pools of the cluster file; NULL until that file is known. */
 const char *handle_new_pool(struct areg_client *client);
 /** The deadline of an operation that begins now with this timeout. */

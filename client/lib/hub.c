@@ -225,7 +225,7 @@ static void settle_touched(struct hub *hub)
     }
 }
 
-/* Whether requests may wait until this handle's callbacks have run and added more: the process has no other handle. */
+/* Whether requests may wait until this handle's callbacks have run and added more: the hub has no other handle. */
 static bool is_alone(const struct areg_client *client)
 {
     return client->seat.hub->client_count == 1 && client->seat.has_news;

@@ -65,6 +65,9 @@ struct hub_seat {
     uint64_t overhead_received;
 };
 
+/* The hubs that programs can name are followed by as many for the workers of client/lib/offload.h. */
+enum { HUB_COUNT_MAX = 2 * AREG_HUB_COUNT_MAX };
+
 /** Join a hub, creating it for the first handle. AREG_ENOMEM, AREG_EIO. */
 enum areg_error hub_join(struct areg_client *client, unsigned hub_index) MUST_USE;
 unsigned hub_index_of(const struct areg_client *client);

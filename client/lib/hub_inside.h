@@ -64,7 +64,6 @@ struct hub {
 
     struct throttle throttle;
     uint64_t turn_end_ns; /* of the last hub_take_events() */
-    uint64_t sweep_ns;    /* of the next buffer_sweep_freed() */
 
     unsigned due_count;
     uint16_t due[DEALER_COUNT_MAX]; /* lines with something to send, in the order of their first request */

@@ -22,7 +22,7 @@
  * deadlocking.
  */
 static pthread_mutex_t process_lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
-static struct hub *hubs[AREG_HUB_COUNT_MAX]; /* NULL: it has no handle */
+static struct hub *hubs[HUB_COUNT_MAX]; /* NULL: it has no handle */
 static atomic_uint hub_count;
 static _Atomic uint64_t failed_allocation_ns; /* the last one since the first hub was created; or 0 */
 
@@ -40,7 +40,7 @@ static void init_lock(struct hub *hub)
 /* Which locks before_fork() has taken. No other code holds the locks of two hubs. */
 static _Thread_local struct {
     bool has_process;
-    bool has_hub[AREG_HUB_COUNT_MAX];
+    bool has_hub[HUB_COUNT_MAX];
 } forking;
 
 static void before_fork(void)
@@ -48,13 +48,13 @@ static void before_fork(void)
     /* If a signal handler forks in the middle of a call, this thread already holds a hub's lock. Then it takes no lock
      * here: another thread may hold the process's lock and wait for that hub's, so both would wait for ever. */
     forking.has_process = !value_is_held() && pthread_mutex_lock(&process_lock) == 0;
-    for (unsigned i = 0; i < AREG_HUB_COUNT_MAX; i++)
+    for (unsigned i = 0; i < HUB_COUNT_MAX; i++)
         forking.has_hub[i] = forking.has_process && hubs[i] && pthread_mutex_lock(&hubs[i]->lock) == 0;
 }
 
 static void after_fork(void)
 {
-    for (unsigned i = 0; i < AREG_HUB_COUNT_MAX; i++)
+    for (unsigned i = 0; i < HUB_COUNT_MAX; i++)
         if (forking.has_hub[i])
             pthread_mutex_unlock(&hubs[i]->lock);
     if (forking.has_process)
@@ -66,7 +66,7 @@ static void begin_child(void)
 {
     static const pthread_mutex_t unlocked = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
     process_lock = unlocked;
-    for (unsigned i = 0; i < AREG_HUB_COUNT_MAX; i++) {
+    for (unsigned i = 0; i < HUB_COUNT_MAX; i++) {
         if (!hubs[i])
             continue;
         init_lock(hubs[i]);
@@ -135,7 +135,7 @@ static void init_seat(struct areg_client *client, struct hub *hub, uint32_t numb
 
 enum areg_error hub_join(struct areg_client *client, unsigned hub_index)
 {
-    CHECK(hub_index < AREG_HUB_COUNT_MAX);
+    CHECK(hub_index < HUB_COUNT_MAX);
     pthread_mutex_lock(&process_lock);
     enum areg_error error = hubs[hub_index] ? AREG_OK : hub_create(hub_index);
     struct hub *hub = hubs[hub_index];

@@ -188,13 +188,14 @@ void hub_ask(struct areg_client *client, uint16_t line, const struct request *re
 }
 
 /* Free unused buffers, so that a process does not keep its peak memory. */
-static void sweep_buffers(struct hub *hub, uint64_t now_ns)
+static void sweep_buffers(uint64_t now_ns)
 {
     enum { SWEEP_PERIOD_S = 3 };
-    if (now_ns < hub->sweep_ns)
-        return;
-    hub->sweep_ns = now_ns + SWEEP_PERIOD_S * UINT64_C(1000000000);
-    buffer_sweep_freed();
+    static atomic_uint_fast64_t next_ns; /* All hubs share the buffers. */
+    uint_fast64_t due_ns = atomic_load_explicit(&next_ns, memory_order_relaxed);
+    if (now_ns >= due_ns &&
+        atomic_compare_exchange_strong(&next_ns, &due_ns, now_ns + SWEEP_PERIOD_S * UINT64_C(1000000000)))
+        buffer_sweep_freed();
 }
 
 void hub_post(struct areg_client *client)
@@ -205,7 +206,7 @@ void hub_post(struct areg_client *client)
     disconnect_unused(client, clock_now_ns());
     connect_peers(client);
     const uint64_t now_ns = clock_now_ns();
-    sweep_buffers(seat->hub, now_ns);
+    sweep_buffers(now_ns);
     struct client_send send;
     while (client_next_send(client->engine, now_ns, &send))
         if (send.peer_index < seat->line_count && seat->lines[send.peer_index] != LINE_NONE)

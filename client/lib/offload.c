@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An idle handle does not follow changes of the cluster. So a worker that was idle for this long is cloned anew. */
+/* An idle handle does not follow changes of the cluster. So a worker that was idle for this long gets a new one. */
 #define STALE_NS (2 * SECOND)
 
 /* An operation goes from a worker's `inbox` to its `running`, and then to the handle's seat. */
@@ -25,26 +25,27 @@ struct offloaded {
 
 struct worker {
     struct areg_client *owner;
-    struct areg_client *client; /* the thread's; NULL: it is not running */
+    struct areg_client *client; /* the latest handle that the thread was given; NULL: it is not running */
     pthread_t thread;
     unsigned load;        /* operations whose outcomes the owner has not delivered */
     uint64_t used_ns;     /* when it has last delivered one */
-    pthread_mutex_t lock; /* for `inbox`; and `client` lives while `is_stopping` is set under it */
+    pthread_mutex_t lock; /* for `inbox` and changes of `client`; a handle lives while it is held */
     struct hub_item *inbox;
     atomic_bool is_stopping;
+    struct areg_client *used;          /* the thread's: `client`, once it has seen that */
     struct hub_item *running;          /* the thread's */
     uint64_t counters[AREG_COUNT_END]; /* of `client`, when the thread has closed it */
 };
 
 struct offload {
     unsigned load;
-    uint64_t counters[AREG_COUNT_END]; /* of workers that have ended */
+    uint64_t counters[AREG_COUNT_END]; /* of handles that workers have given up */
     struct worker workers[AREG_HUB_COUNT_MAX];
 };
 
 /* ---------------------------------------------------------------- a worker's thread */
 
-static void give_back(struct offloaded *offloaded)
+static void return_to_owner(struct offloaded *offloaded)
 {
     struct hub_item **link = &offloaded->worker->running;
     while (*link != &offloaded->item)
@@ -61,7 +62,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
     struct offloaded *offloaded = arg;
     offloaded->done = *done;
     *done = (struct client_done){0};
-    give_back(offloaded);
+    return_to_owner(offloaded);
 }
 
 static void submit(struct worker *worker, struct offloaded *offloaded)
@@ -73,25 +74,29 @@ static void submit(struct worker *worker, struct offloaded *offloaded)
     const enum areg_error error =
         offloaded->is_canceled || worker->is_stopping
             ? AREG_ECANCELED
-            : ticket_try_register(worker->client, offloaded->op, how, &offloaded->ticket_id, &detail);
+            : ticket_try_register(worker->used, offloaded->op, how, &offloaded->ticket_id, &detail);
     slice_unref(&offloaded->op.access.value);
     if (!error)
         return;
     offloaded->done = (struct client_done){.kind = offloaded->op.kind, .error = error};
     snprintf(offloaded->done.detail, sizeof offloaded->done.detail, "%s", detail);
-    give_back(offloaded);
+    return_to_owner(offloaded);
 }
 
 static void take_inbox(struct worker *worker)
 {
     pthread_mutex_lock(&worker->lock);
     struct hub_item *item = worker->inbox;
+    struct areg_client *former = worker->used;
     worker->inbox = NULL;
+    worker->used = worker->client;
     pthread_mutex_unlock(&worker->lock);
     for (struct hub_item *next; item; item = next) {
         next = item->next;
         submit(worker, (struct offloaded *)item);
     }
+    if (former != worker->used)
+        areg_close(former);
 }
 
 /* It also drives its hub between operations, so that slow hosts get their fragments. */
@@ -99,17 +104,17 @@ static void *run(void *arg)
 {
     struct worker *worker = arg;
     for (bool is_last = false; !is_last || worker->running;) {
-        hub_take_interrupt(worker->client);
+        hub_take_interrupt(worker->used);
         is_last = worker->is_stopping;
         take_inbox(worker);
         for (struct hub_item *item = worker->running; item; item = item->next)
             if (((struct offloaded *)item)->is_canceled || is_last)
-                ticket_cancel(worker->client, ((struct offloaded *)item)->ticket_id);
-        handle_run(worker->client, is_last ? 1 : clock_now_ns() + 3600 * SECOND);
+                ticket_cancel(worker->used, ((struct offloaded *)item)->ticket_id);
+        handle_run(worker->used, is_last ? 1 : clock_now_ns() + 3600 * SECOND);
     }
     for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
-        worker->counters[counter] = areg_counter(worker->client, counter);
-    areg_close(worker->client);
+        worker->counters[counter] = areg_counter(worker->used, counter);
+    areg_close(worker->used);
     return NULL;
 }
 
@@ -117,11 +122,11 @@ static void *run(void *arg)
 
 static bool start(struct areg_client *client, struct worker *worker)
 {
-    const unsigned number = (unsigned)(worker - client->offload->workers);
-    const unsigned hub_index = (hub_index_of(client) + 1 + number) % AREG_HUB_COUNT_MAX;
+    const unsigned hub_index = AREG_HUB_COUNT_MAX + (unsigned)(worker - client->offload->workers);
     *worker = (struct worker){.owner = client, .used_ns = clock_now_ns(), .lock = PTHREAD_MUTEX_INITIALIZER};
-    if (areg_clone_on_hub(&worker->client, client, hub_index) != AREG_OK)
+    if (handle_clone(&worker->client, client, hub_index) != AREG_OK)
         return false;
+    worker->used = worker->client;
     if (thread_start(&worker->thread, NULL, run, worker) == 0) {
         pthread_setname_np(worker->thread, "areg hub");
         return true;
@@ -129,6 +134,21 @@ static bool start(struct areg_client *client, struct worker *worker)
     areg_close(worker->client);
     worker->client = NULL;
     return false;
+}
+
+/* The thread closes the former handle, since that may wait for a slow host. Without memory, it keeps that one. */
+static void renew(struct areg_client *client, struct worker *worker)
+{
+    struct areg_client *fresh = NULL;
+    pthread_mutex_lock(&worker->lock);
+    if (worker->used == worker->client && handle_clone(&fresh, client, hub_index_of(worker->client)) == AREG_OK) {
+        for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
+            client->offload->counters[counter] += areg_counter(worker->client, counter);
+        hub_interrupt(worker->client);
+        worker->client = fresh;
+        worker->used_ns = clock_now_ns();
+    }
+    pthread_mutex_unlock(&worker->lock);
 }
 
 static void ask_to_stop(struct worker *worker)
@@ -156,10 +176,8 @@ static struct worker *choose_worker(struct areg_client *client)
     struct worker *idlest = NULL;
     for (struct worker *worker = client->offload->workers;
          worker < client->offload->workers + client->hub_count && !(idlest && idlest->load == 0); worker++) {
-        if (worker->client && worker->load == 0 && clock_now_ns() > worker->used_ns + STALE_NS) {
-            ask_to_stop(worker);
-            join(client->offload, worker);
-        }
+        if (worker->client && worker->load == 0 && clock_now_ns() > worker->used_ns + STALE_NS)
+            renew(client, worker);
         if (!worker->client && !start(client, worker))
             break;
         if (!idlest || worker->load < idlest->load)

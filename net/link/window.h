@@ -23,7 +23,7 @@ struct window {
     size_t piece_bytes; /* of the next ones */
     bool is_shared;     /* many small messages pass between the pieces */
     bool is_bulk;       /* see window_set_bulk() */
-    bool is_agreed;     /* the same */
+    bool is_agreed;     /* the peer is in bulk mode, too */
     uint64_t given_ns;  /* when the last acknowledgement was asked for */
     /* The delay is measured for one piece at a time. */
     uint64_t sample_ns; /* when it was sent; 0: none */

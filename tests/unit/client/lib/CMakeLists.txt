@@ -11,6 +11,7 @@ endforeach()
 foreach(test calls admission leases clone hubs transactions)
     target_sources(test_client_lib_${test} PRIVATE local_hosts.c setting.c calling.c)
 endforeach()
+target_link_options(test_client_lib_hubs PRIVATE -Wl,--wrap=clock_gettime)
 target_link_options(test_client_lib_wake_ups PRIVATE -Wl,--wrap=epoll_wait,--wrap=value_hold)
 target_link_options(test_client_lib_memory PRIVATE
     -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--wrap=aligned_alloc)

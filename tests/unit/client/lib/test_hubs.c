@@ -12,6 +12,20 @@
 
 enum { HUB_COUNT = 4, VALUE_BYTES = 300 << 10 };
 
+static atomic_long skipped_s;
+
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    const int result = __real_clock_gettime(clock, now);
+    now->tv_sec += skipped_s;
+    return result;
+}
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-naming) */
+
 /* ---------------------------------------------------------------- clones */
 
 static void a_clone_stays_on_the_hub_of_its_model_unless_it_names_another(void **state)
@@ -139,6 +153,17 @@ static void large_values_take_as_many_hubs_as_are_needed_and_allowed(void **stat
     assert_int_equal(areg_counter(client, AREG_COUNT_READS), 2 * HUB_COUNT);
 }
 
+static void idle_workers_go_on_with_new_handles_and_keep_their_counters(void **state)
+{
+    (void)state;
+    assert_ok(areg_hubs_set(client, HUB_COUNT));
+    for (unsigned round = 1; round <= 3; round++, skipped_s += 3) {
+        run_transfers(CLIENT_PUT, HUB_COUNT, VALUE_BYTES);
+        assert_int_equal(areg_counter(client, AREG_COUNT_WRITES), round * HUB_COUNT);
+        assert_int_equal(hub_table_count(), 1 + HUB_COUNT);
+    }
+}
+
 static void the_count_of_hubs_is_checked_and_changes_only_at_rest(void **state)
 {
     (void)state;
@@ -217,6 +242,7 @@ int main(void)
         WAITING(an_offloaded_outcome_makes_the_descriptor_readable),
         WAITING(a_close_ends_the_offloaded_operations_and_their_hubs),
         WAITING(a_forked_child_can_close_a_handle_with_offloaded_operations),
+        WAITING(idle_workers_go_on_with_new_handles_and_keep_their_counters), /* last: it leaves the clock ahead */
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
