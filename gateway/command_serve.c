@@ -1,6 +1,6 @@
 /*
- * areg-s3 serve. After the start, the main thread takes signals and probes the pool. In between it waits in the
- * library, and so moves pieces while the threads of requests wait for their clients.
+ * areg-s3 serve. After the start, the main thread takes signals and probes the pool. In between it sends what
+ * finished requests have left for slow hosts.
  */
 #include "core/base/minmax.h"
 #include "core/cli/environment.h"

@@ -2,9 +2,11 @@
 
 #include "core/base/array.h"
 #include "core/base/minmax.h"
+#include "core/os/clock.h"
 
 /* The load of a full hub: so many small requests, or one large transfer. */
 enum { FULL_LOAD = 32 };
+enum { CLOSING_MS_MAX = 100 };
 
 void handles_tend(struct handles *handles)
 {
@@ -33,13 +35,16 @@ static struct areg_client *take_unused(struct handles *handles, struct hub_handl
     return client;
 }
 
+/* Closing a hub may wait for a slow host. So after some time, the others stay until the next call. */
 static void close_unused(struct handles *handles)
 {
+    const uint64_t until_ms = clock_now_ms() + CLOSING_MS_MAX;
     for (struct hub_handles *hub = handles->hubs; hub < handles->hubs + handles->hub_count; hub++) {
         for (struct areg_client *client; (client = take_unused(handles, hub));)
             areg_close(client);
         pthread_mutex_lock(&handles->lock);
-        struct areg_client *unused = hub->load == 0 && hub->idle_count == 0 ? hub->keeper : NULL;
+        const bool is_unused = hub->load == 0 && hub->idle_count == 0;
+        struct areg_client *unused = is_unused && clock_now_ms() < until_ms ? hub->keeper : NULL;
         hub->keeper = unused ? NULL : hub->keeper;
         pthread_mutex_unlock(&handles->lock);
         areg_close(unused);
