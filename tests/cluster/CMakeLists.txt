@@ -303,7 +303,7 @@ set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice 
 set_property(TEST cluster.upgrade cluster.upgrade.long APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
 
 # What the tests run or preload, apart from the product.
-foreach(layer date_layer disk_layer flush_layer power_layer)
+foreach(layer cores_layer date_layer disk_layer flush_layer power_layer)
     add_library(${layer} MODULE ${layer}.c)
 endforeach()
 add_executable(dying_client dying_client.c)

@@ -2,6 +2,7 @@
 # areg, through one S3 gateway. Settings, with the default first:
 #   CODE=ec:3+2  or another code
 #   SHARDS=64    of the object pool
+#   UP=FLAGS     more flags of areg-lab up (default: none)
 #   PREFIX=DIR   an installation or a build directory (default: build and use build/release)
 
 peer=areg-s3
@@ -21,8 +22,9 @@ lab_up() {
 }
 
 start_servers() {
-    local pid
-    [[ -d $data/cluster ]] || lab_up --code "$CODE" --shards "$SHARDS" >"$run/variables"
+    local pid flags
+    read -ra flags <<<"${UP:-}"
+    [[ -d $data/cluster ]] || lab_up --code "$CODE" --shards "$SHARDS" "${flags[@]}" >"$run/variables"
     for pid in $(lab_up --json | grep -oP '"pid":\K\d+'); do
         record_server "$pid"
     done

@@ -31,6 +31,14 @@ def run(*command: object, variables: dict[str, str] | None = None) -> str:
     return result.stdout
 
 
+def preloadable(name: str) -> str:
+    """Build a library of tests/cluster for LD_PRELOAD."""
+    source, library = ROOT / f"tests/cluster/{name}.c", PEERS_TMP / f"{name}.so"
+    if not library.exists() or library.stat().st_mtime < source.stat().st_mtime:
+        run("cc", "-O2", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, source)
+    return str(library)
+
+
 @dataclass
 class Cluster:
     """One cluster of a store's script."""

@@ -12,13 +12,14 @@ import signal
 import sys
 from pathlib import Path
 
-from cases import builds, codes, features, headline, large_values, many_keys, objects, python, slow_hosts, stores
-from cases import transactions
+from cases import builds, codes, cores, features, headline, large_values, many_keys, objects, python, slow_hosts
+from cases import stores, transactions
 from clusters import HERE, PEERS_TMP, ROOT, run
 from comparison import Comparison
 from revision import prefix_of
 
-MODULES = builds, large_values, codes, slow_hosts, features, python, transactions, objects, stores, headline, many_keys
+MODULES = (builds, large_values, codes, slow_hosts, cores, features, python, transactions, objects, stores, headline,
+           many_keys)  # fmt: skip
 CASES = {
     name.removeprefix("case_"): case
     for module in MODULES
@@ -75,7 +76,7 @@ def lacking_cases(options: argparse.Namespace) -> dict[str, str]:
     """The cases that cannot run, with what each one needs."""
     lacking = {} if options.release else {"replace": "--release"}
     if not shutil.which("etcd"):
-        with_etcd = ("small", "mib", "keys", "headline", "million")
+        with_etcd = ("small", "mib", "keys", "headline", "million", "five")
         lacking |= dict.fromkeys(with_etcd, "the packages etcd-server and etcd-client")
     if missing := [stores.S3_PEERS[peer] for peer in options.s3_peers if not shutil.which(stores.S3_PEERS[peer])]:
         lacking["s3"] = f"{' and '.join(missing)} in PATH; see {HERE / 'README.md'}"

@@ -5,7 +5,7 @@ import subprocess
 import time
 from collections.abc import Iterable
 
-from clusters import PEERS_TMP, ROOT, Cluster, Point, fail, run
+from clusters import Cluster, Point, fail, preloadable, run
 from comparison import Comparison, column
 
 HOSTS = [f"s{number}" for number in range(1, 6)]
@@ -19,9 +19,7 @@ NAMING_SECONDS_MAX = 60
 
 
 def slowed(bench: Comparison, name: str, flags: str) -> Cluster:
-    layer = PEERS_TMP / "disk_layer.so"
-    run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", layer, ROOT / "tests/cluster/disk_layer.c")
-    return bench.areg(name, CODE="ec:3+2", HOSTS="5", UP=flags, SYNC="batch", LD_PRELOAD=str(layer))
+    return bench.areg(name, CODE="ec:3+2", HOSTS="5", UP=flags, SYNC="batch", LD_PRELOAD=preloadable("disk_layer"))
 
 
 def delay(cluster: Cluster, hosts: Iterable[str], milliseconds: str) -> None:

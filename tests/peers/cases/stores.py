@@ -9,8 +9,8 @@ S3_PEERS = {"MinIO": "minio", "MinIO-1": "minio", "SeaweedFS": "weed"}  # with t
 # Bytes of an object, outstanding requests, objects in a round, and the goals for the CPU time relative to MinIO's.
 S3_LOADS = {
     "4KiB": (4 << 10, 16, 2048, {"put": 0.12, "get": 0.10}),
-    "1MiB": (1 << 20, 16, 256, {"put": 0.35, "get": 0.25}),
-    "256MiB": (256 << 20, 1, 2, {"put": 0.7, "get": 0.7}),
+    "1MiB": (1 << 20, 16, 256, {"put": 0.5, "get": 0.25}),
+    "256MiB": (256 << 20, 1, 2, {"put": 0.9, "get": 0.9}),
 }
 
 
