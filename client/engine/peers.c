@@ -217,7 +217,8 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
 enum areg_error client_inherit(struct client *client, const struct client *model)
 {
     for (unsigned i = 0; i < model->peer_count; i++) {
-        if (i >= model->seed_count && !model->peers[i].moved.text[0])
+        /* Also a peer without a view: a sweep may have dropped the only configuration that names the present hosts. */
+        if (!model->peers[i].address[0])
             continue;
         struct client_peer *peer = &client->peers[peer_add(client, model->peers[i].address)];
         peer->moved = model->peers[i].moved;
