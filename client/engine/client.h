@@ -293,6 +293,8 @@ void client_refresh_map(struct client *client, uint64_t now_ns);
 uint64_t client_map_expected_ns(const struct client *client);
 /** This encoded configuration is finalized. */
 void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor);
+/** The last finalized configuration of the key's shard, encoded and lent; empty if the cluster file has it, or none. */
+struct slice client_config_of_key(const struct client *client, struct slice key);
 
 /**
  * From now on, keys belong to this pool; NULL: to the pools of the cluster file, by their prefixes. The first operation

@@ -123,6 +123,13 @@ const struct config *sequence_known_config(const struct client *client, uint32_t
     return current ? &current->config : NULL;
 }
 
+struct slice client_config_of_key(const struct client *client, struct slice key)
+{
+    const int64_t shard = client_is_ready(client) ? client_shard_of_key(client->cluster, client_pool(client), key) : -1;
+    const struct view *current = shard >= 0 ? sequence_known(client, (uint32_t)shard) : NULL;
+    return current && !view_is_of_file(current) ? current->descriptor : (struct slice){0};
+}
+
 struct view *sequence_current(struct client *client, uint32_t shard)
 {
     struct known_shard *known = shard_table_take(&client->shards, shard);

@@ -12,6 +12,15 @@
 /* An idle handle does not follow changes of the cluster. So a worker that was idle for this long gets a new one. */
 #define STALE_NS (2 * SECOND)
 
+/*
+ * Where a key is. It travels with each operation and each outcome: a handle that leaves all work to its workers would
+ * not follow changes either, but it must commit the object, and it is the model of later workers.
+ */
+struct location {
+    struct map *map;
+    struct slice config;
+};
+
 /* An operation goes from a worker's `inbox` to its `running`, and then to the handle's seat. */
 struct offloaded {
     struct hub_item item; /* first; links it in each of these lists */
@@ -20,6 +29,7 @@ struct offloaded {
     uint64_t ticket_id; /* of the worker's handle */
     struct client_op op;
     struct client_done done;
+    struct location location;
     uint8_t key[];
 };
 
@@ -43,6 +53,28 @@ struct offload {
     struct worker workers[AREG_HUB_COUNT_MAX];
 };
 
+static void note_location(struct areg_client *client, struct offloaded *offloaded)
+{
+    hub_lock(client);
+    offloaded->location.map = map_ref(client_map(client->engine));
+    offloaded->location.config = slice_ref(client_config_of_key(client->engine, offloaded->op.key));
+    hub_unlock(client);
+}
+
+/* With the hub's lock. The engine ignores what is older than its own. */
+static void take_location(struct areg_client *client, struct offloaded *offloaded)
+{
+    struct location *location = &offloaded->location;
+    if (location->map)
+        client_adopt_map(client->engine, clock_now_ns(), location->map);
+    if (location->config.bytes > 0 &&
+        !slice_equal(location->config, client_config_of_key(client->engine, offloaded->op.key)))
+        client_adopt_config(client->engine, clock_now_ns(), location->config);
+    map_unref(location->map);
+    slice_unref(&location->config);
+    *location = (struct location){0};
+}
+
 /* ---------------------------------------------------------------- a worker's thread */
 
 static void return_to_owner(struct offloaded *offloaded)
@@ -53,6 +85,7 @@ static void return_to_owner(struct offloaded *offloaded)
     *link = offloaded->item.next;
     offloaded->done.id = 0;
     offloaded->done.context = offloaded->op.context;
+    note_location(offloaded->worker->used, offloaded);
     hub_return(offloaded->worker->owner, &offloaded->item);
 }
 
@@ -71,6 +104,9 @@ static void submit(struct worker *worker, struct offloaded *offloaded)
     const char *detail = "";
     offloaded->item.next = worker->running;
     worker->running = &offloaded->item;
+    hub_lock(worker->used);
+    take_location(worker->used, offloaded);
+    hub_unlock(worker->used);
     const enum areg_error error =
         offloaded->is_canceled || worker->is_stopping
             ? AREG_ECANCELED
@@ -120,10 +156,19 @@ static void *run(void *arg)
 
 /* ---------------------------------------------------------------- the handle's thread */
 
+/* If the handle's thread was busy elsewhere, the hints of a change may be unread. A clone needs them. */
+static void read_hints(struct areg_client *client)
+{
+    hub_lock(client);
+    hub_look(client);
+    hub_unlock(client);
+}
+
 static bool start(struct areg_client *client, struct worker *worker)
 {
     const unsigned hub_index = AREG_HUB_COUNT_MAX + (unsigned)(worker - client->offload->workers);
     *worker = (struct worker){.owner = client, .used_ns = clock_now_ns(), .lock = PTHREAD_MUTEX_INITIALIZER};
+    read_hints(client);
     if (handle_clone(&worker->client, client, hub_index) != AREG_OK)
         return false;
     worker->used = worker->client;
@@ -140,6 +185,7 @@ static bool start(struct areg_client *client, struct worker *worker)
 static void renew(struct areg_client *client, struct worker *worker)
 {
     struct areg_client *fresh = NULL;
+    read_hints(client);
     pthread_mutex_lock(&worker->lock);
     if (worker->used == worker->client && handle_clone(&fresh, client, hub_index_of(worker->client)) == AREG_OK) {
         for (enum areg_counter counter = 0; counter < AREG_COUNT_END; counter++)
@@ -203,6 +249,7 @@ struct offloaded *offload_begin(struct areg_client *client, const struct client_
     offloaded->op = *op;
     offloaded->op.key = slice_borrow(memcpy(offloaded->key, op->key.at, op->key.bytes), op->key.bytes);
     offloaded->op.access.value = slice_ref(value);
+    note_location(client, offloaded);
     worker->load++;
     client->offload->load++;
     pthread_mutex_lock(&worker->lock);
@@ -230,6 +277,7 @@ bool offload_next_done(struct areg_client *client, struct client_done *done)
     offloaded->worker->load--;
     offloaded->worker->used_ns = clock_now_ns();
     client->offload->load--;
+    take_location(client, offloaded);
     *done = offloaded->done;
     ((struct ticket *)done->context)->offloaded = NULL;
     free(offloaded);
