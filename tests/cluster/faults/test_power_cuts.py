@@ -34,6 +34,8 @@ PREFIXES = ["", "", *(f"{pool}/" for pool in POOLS)]
 WRITER_COUNT, KEYS_PER_WRITER = 48, 100  # so many that a checkpoint takes several commits
 # Those around 1,900 and 5,900 bytes fill the log fastest, with repl:1 and with rs:5,3.
 SIZE_WEIGHTS = {20: 10, 200: 20, 1900: 30, 5900: 30, 70_000: 4, 1 << 20: 0.2}
+# A host reads their fragments in its reader threads. Clients read them all the time, while one writer replaces them.
+LARGE_KEYS, LARGE_BYTES = ["large", "s1/large", "ec/large"], 800_000
 DELETE_SHARE = 0.1
 # Each incrementer has its own count in the register that it shares with its rivals.
 COUNTERS = ["transactional/counter0", "transactional/counter1", "ec/counter"]
@@ -70,6 +72,8 @@ class Cluster:
         ]
         # The last state that was acknowledged or read, then those of later writes with an unknown outcome.
         self._allowed: dict[str, list[State]] = {key: [None] for keys in self._keys for key in keys}
+        self._allowed |= {key: [None] for key in LARGE_KEYS}
+        self._large_reads: dict[str, list[State]] = {}  # what each read under way may find
         self._unchecked: set[str] = set()  # to be read after the next start
         # Of each incrementer: its count after the last acknowledgement, and the largest that it may have reached.
         self._increments = {str(number): (0, 0) for number in range(INCREMENTER_COUNT)}
@@ -92,11 +96,21 @@ class Cluster:
         self._unchecked.discard(key)
         self.counts["reads"] += 1
 
+    async def _read_large(self, client: Any, key: str) -> None:
+        allowed = self._large_reads[key] = list(self._allowed[key])
+        found = state_of(await client.get(key))
+        del self._large_reads[key]
+        if found not in allowed:
+            raise AssertionError(f"an acknowledged write is lost: a read of {key} found {found}, not one of {allowed}")
+        self.counts["large reads"] += found is not None
+
     async def _write(self, client: Any, key: str) -> None:
         (size,) = self.chance.choices(list(SIZE_WEIGHTS), list(SIZE_WEIGHTS.values()))
+        size = LARGE_BYTES if key in LARGE_KEYS else size
         start = self.chance.randrange(len(self._random_bytes) - size)
         value = None if self.chance.random() < DELETE_SHARE else self._random_bytes[start : start + size]
         self._allowed[key].append(state_of(value))
+        self._large_reads.get(key, []).append(state_of(value))
         self._unchecked.add(key)
         await (client.delete(key) if value is None else client.put(key, value))
         self._allowed[key] = self._allowed[key][-1:]
@@ -138,6 +152,11 @@ class Cluster:
                 if self.counts["acknowledged writes"] == last_write:
                     loop.call_later(self.chance.uniform(0, 0.003), is_due.set)
 
+        async def read_large(key: str) -> None:
+            async with areg.AsyncClient(self._seeds, timeout=30) as own:
+                while write_count > 0 and self._is_on:
+                    await self._read_large(own, key)
+
         async def increment(name: str) -> None:
             async with areg.AsyncClient(self._seeds, timeout=30) as own:  # The calls of one client take turns.
                 await self._increment(own, name)
@@ -148,12 +167,15 @@ class Cluster:
             first_host = os.pidfd_open(supply.processes[0].pid)
             loop.add_reader(first_host, is_due.set)
             self._is_on = True
-            writers = [asyncio.create_task(work(keys)) for keys in self._keys]
+            self._large_reads.clear()
+            writers = [asyncio.create_task(work(keys)) for keys in (*self._keys, LARGE_KEYS)]
+            writers += [asyncio.create_task(read_large(key)) for key in LARGE_KEYS]
             writers += [asyncio.create_task(increment(name)) for name in self._increments]
             all_writers = asyncio.gather(*writers)
             all_writers.add_done_callback(lambda _: is_due.set())
             await is_due.wait()
             cut()
+            self.counts["cuts amid large reads"] += any(any(states) for states in self._large_reads.values())
             self._is_on = False
             loop.remove_reader(first_host)
             os.close(first_host)
@@ -211,7 +233,7 @@ def cut_repeatedly(workspace: pathlib.Path, cut_count: int, plant: Variables) ->
     chance, counts = cluster.chance, cluster.counts
     disks = {host: power.Disk(workspace / host) for host in HOSTS}
     had_load = True
-    while counts["cuts under load"] < cut_count:
+    while counts["cuts under load"] < cut_count or not counts["large reads"]:
         # The client cuts after some writes. A host may do so before: in a checkpoint, or at any write or flush.
         awaits_checkpoint = counts["cuts under load"] % 100 == 3
         variables = {host: disk.environment() for host, disk in disks.items()}
