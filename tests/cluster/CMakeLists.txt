@@ -1,9 +1,9 @@
 # Tests with real processes, in python3 with its standard library alone. Each folder has a subject, and the modules
 # beside this file serve all of them.
 
-# cluster_script(TEST FILE TIER [BUILD preset] [CASE name] [OPTION of areg_test()...]): test_FILE.py, in any folder.
+# cluster_script(TEST FILE TIER [BUILD preset] [CASE names] [OPTION of areg_test()...]): test_FILE.py, in any folder.
 function(cluster_script test file tier)
-    cmake_parse_arguments(PARSE_ARGV 3 arg "" "BUILD;CASE" "ENVIRONMENT")
+    cmake_parse_arguments(PARSE_ARGV 3 arg "" "BUILD" "CASE;ENVIRONMENT")
     file(GLOB script */test_${file}.py)
     set(bin_dir ${PROJECT_BINARY_DIR}/bin)
     if(arg_BUILD)
@@ -103,6 +103,9 @@ cluster_test(costs suite NO_SANITIZER)
 cluster_test(deadlines smoke NO_SANITIZER)
 cluster_test(decided suite LONG_WITH_SANITIZER)
 cluster_test(grid smoke BUSY NO_SANITIZER SECURE never)
+cluster_script(cluster.hubs_once hubs smoke NO_SANITIZER CASE Objects)
+cluster_script(cluster.hubs hubs suite NO_SANITIZER CASE Commands Sealed Faults)
+cluster_more(hubs long THREADS ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(listings suite NO_SANITIZER)
 cluster_test(pools smoke NO_SANITIZER)
 cluster_test(programs suite BUSY NO_SANITIZER)
@@ -148,11 +151,16 @@ cluster_more(torture soak ALONE BUILD release)
 
 # hosts/
 cluster_test(aregd smoke)
+cluster_test(crowds suite BUSY NO_SANITIZER)
+cluster_more(crowds long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(file_systems suite NO_SANITIZER)
 cluster_more(file_systems long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(full suite NO_SANITIZER)
 cluster_test(full_hosts smoke NO_SANITIZER)
 cluster_test(memory suite BUSY NO_SANITIZER)
+cluster_script(cluster.readers_once readers smoke NO_SANITIZER CASE Passing)
+cluster_script(cluster.readers readers suite NO_SANITIZER THREADS LONG_WITH_SANITIZER CASE Queues Races Faults)
+cluster_more(readers long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(space suite NO_SANITIZER)
 cluster_more(space long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(variables smoke LONG_WITH_SANITIZER SECURE never)
@@ -249,6 +257,8 @@ cluster_more(s3_clients long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(s3_connections suite NO_SANITIZER)
 cluster_more(s3_connections long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(s3_faults suite NO_SANITIZER)
+cluster_test(s3_hubs suite NO_SANITIZER)
+cluster_more(s3_hubs long THREADS ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(s3_lab suite NO_SANITIZER)
 cluster_test(s3_lifecycle suite NO_SANITIZER THREADS LONG_WITH_SANITIZER)
 cluster_more(s3_lifecycle long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
@@ -306,6 +316,9 @@ set_property(TEST cluster.upgrade cluster.upgrade.long APPEND PROPERTY ENVIRONME
 foreach(layer cores_layer date_layer disk_layer flush_layer power_layer)
     add_library(${layer} MODULE ${layer}.c)
 endforeach()
+# Under the thread sanitizer, it is also loaded into shells.
+target_compile_options(disk_layer PRIVATE -fno-sanitize=all)
+target_link_options(disk_layer PRIVATE -fno-sanitize=all)
 add_executable(dying_client dying_client.c)
 target_link_libraries(dying_client PRIVATE areg_client_lib areg_client_txn)
 # An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.

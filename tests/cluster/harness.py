@@ -710,3 +710,14 @@ def start_genesis(stack, cluster, addresses, *flags, listen=None, **options):
         for aregd, read_fd in [(aregd, aregd.begin()) for aregd in hosts.values()]:
             aregd.await_ready(read_fd)
     return hosts
+
+
+def connection_counts(pid, addresses):
+    """How many TCP connections a process has to each of these addresses of 127.0.0.1."""
+    sockets = set()
+    for link in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            sockets.add(os.readlink(link))
+    rows = [line.split() for line in pathlib.Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
+    ports = {row[9]: int(row[2].rpartition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in sockets}
+    return [list(ports.values()).count(int(address.rpartition(":")[2])) for address in addresses]

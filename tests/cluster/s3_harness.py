@@ -383,7 +383,8 @@ def make_certificate(directory):
 class Gateway(harness.Workspace):
     """An areg-s3 on the pool "objects". Use it in a with statement, whose end checks the exit code."""
 
-    def __init__(self, cluster, users, *flags, tls=False, plant=None, variables=(), bin_dir=harness.BIN_DIR):
+    def __init__(self, cluster, users, *flags, tls=False, plant=None, variables=(), bin_dir=harness.BIN_DIR,
+                 descriptor_count=None):
         super().__init__("s3-gateway")
         self.users = users
         self.certificate = self.trust = None
@@ -393,6 +394,8 @@ class Gateway(harness.Workspace):
         if plant:
             self._command[0] = harness.BIN_DIR.parent / "tests/areg-s3-planted"
             self._variables["AREG_PLANT"] = plant
+        if descriptor_count:
+            self._command[:0] = ["prlimit", f"--nofile={descriptor_count}"]
         if tls:
             self.renew_certificate()
             self._command += ["--tls-cert", self.certificate, "--tls-key", self.dir / "key.pem"]

@@ -319,6 +319,22 @@ class Hubs(WithThreads):
             self.assertEqual(reads_by_hub(client), [2, 4, 1])
             client.close()
 
+    def test_the_idle_threads_of_a_file_follow_a_cluster_that_moves_twice(self):
+        def write(data):
+            with client.open("object", "wb") as file:
+                file.write(data)
+
+        with harness.Cluster(1, "repl:1", name="python_threads_idle", sync="none", objects=True) as moving:
+            with areg.Client(moving.seeds, pool="objects", timeout=SECONDS, hubs=2) as client:
+                write(LARGE)
+                for old, new in (("s1", "s2"), ("s2", "s3")):
+                    harness.must(moving.reconfig_elsewhere([old], "apply", "replace", old, *moving.add_hosts(new)))
+                    write(b"too small for a further hub")
+                    moving.stop(old)
+                write(LARGE)
+                with client.open("object") as file:
+                    self.assertTrue(file.read() == LARGE)
+
     def test_a_deadline_counts_on_every_hub(self):
         def put(_):
             with client.due(SECONDS):
