@@ -33,7 +33,7 @@ def main():
     seeds, count = sys.argv[1], int(sys.argv[2])
     with areg.Client(seeds, timeout=TIMEOUT_S) as client:
         client.put("read", VALUE)
-    os.nice(19)  # Otherwise the host would get a thousandth of the CPU.
+    os.nice(19)  # Otherwise the host would get only one share of the CPU.
     ready_fd, child_ready_fd = os.pipe()
     go_fd, parent_go_fd = os.pipe()
     for number in range(count):

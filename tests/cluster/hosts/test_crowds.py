@@ -14,7 +14,8 @@ from harness import IS_SLOW, must
 from hosts.test_memory import Peaks
 from s3_harness import LARGE, MIB, UNSIGNED, Connection, Gateway, in_parallel, shared_users
 
-CLIENT_COUNT = 1000 if IS_SLOW else 100
+CLIENT_COUNT = 1000 if IS_SLOW else 100  # of the gateway
+PROCESS_COUNT = 100  # A thousand processes that wait for one host take all the CPU of a small machine.
 HOST_MIB = 128 if IS_SLOW else 80
 GATEWAY_MIB = 1024 if IS_SLOW else 256  # Each MiB allows one connection.
 SLOW_DISK = {"DISK_READ_MS": "50", "DISK_BYTES_PER_S": "100000000"}
@@ -40,9 +41,9 @@ class Crowds(unittest.TestCase):
     def test_a_host_serves_every_client_within_its_memory(self):
         script = pathlib.Path(__file__).with_name("busy_clients.py")
         variables = f"PYTHONPATH={script.parents[1]}", f"AREG_BIN_DIR={harness.BIN_DIR}"
-        command = ["env", *variables, sys.executable, script, self.cluster.seeds, str(CLIENT_COUNT)]
+        command = ["env", *variables, sys.executable, script, self.cluster.seeds, str(PROCESS_COUNT)]
         result = must(harness.run(command, seconds_max=2 * PATIENCE_S))
-        self.assertEqual(int(result.stdout), CLIENT_COUNT, result.stderr.decode()[-4000:])
+        self.assertEqual(int(result.stdout), PROCESS_COUNT, result.stderr.decode()[-4000:])
         self.assert_host_stayed_within_its_memory()
 
     def test_a_gateway_with_eight_hubs_stays_within_its_memory(self):
