@@ -24,7 +24,7 @@ from typing import Any, TypeVar, cast
 
 from . import _library as c
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Handle, check
-from ._errors import InvalidArgument
+from ._errors import InvalidArgument, MaybeApplied
 from ._library import lib
 
 T = TypeVar("T")
@@ -105,10 +105,12 @@ class Driver:
                 self.wait(call, call.proceed)
             result: T = call.finish()
             return cast(T, self._run(result)) if isinstance(result, Call) else result
-        except BaseException:
+        except BaseException as error:
             if call.is_interrupted():
                 call.abandon()
                 self._cancel(call)
+            if isinstance(error, MaybeApplied) and not self._handle.at:  # Else it would read like an outage.
+                error.args = (f"the client was closed during the call; {error}",)
             raise
 
     def _answer(self, call: Call[Any]) -> None:

@@ -212,7 +212,8 @@ class Ending(WithThreads):
                 endings = [b"!"]
             except (areg.Canceled, areg.InvalidArgument):
                 endings = [b""]
-            except areg.MaybeApplied:
+            except areg.MaybeApplied as error:
+                self.assertIn("the client was closed", str(error))
                 endings = [b"", b"!"]
             finally:
                 sys.settrace(None)
