@@ -33,6 +33,7 @@ struct bench_flags {
     uint64_t reader_count;
     uint64_t writer_count;
     uint64_t depth;
+    uint64_t hub_count;
     uint64_t rate_hz;
     bool is_closed;
     uint64_t duration_ns;
@@ -380,6 +381,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         .writer_count = (unsigned)bench->writer_count,
         .mixed_count = (unsigned)bench->client_count,
         .depth = (unsigned)bench->depth,
+        .hub_count = (unsigned)bench->hub_count,
         .duration_ns = bench->duration_ns,
         .op_count_max = bench->op_count_max,
         .rate_hz = bench->rate_hz,
@@ -527,6 +529,8 @@ static enum exit_code run_bench(struct call *call)
          LOAD_CLIENT_COUNT_MAX},
         {"depth", 0, FLAG_COUNT, &bench.depth, "N", "concurrent operations of each thread (default: 1)", 1,
          LOAD_DEPTH_MAX},
+        {"hubs", 0, FLAG_COUNT, &bench.hub_count, "N", "spread the threads over N hubs, for N cores (default: 1)", 1,
+         AREG_HUB_COUNT_MAX},
         {"rate", 0, FLAG_COUNT, &bench.rate_hz, "HZ", "open loop: start HZ operations a second", 1, 10000000},
         {"closed", 0, FLAG_SWITCH, &bench.is_closed, NULL, "closed loop (default, unless --rate is given)", 0, 0},
         {"run", 0, FLAG_DURATION, &bench.duration_ns, "TIME", "how long (default: 10s, or until --ops)", 1,

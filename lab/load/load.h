@@ -56,8 +56,9 @@ enum load_sessions {
 struct load_options {
     const char *where; /* as for areg_open() */
     struct areg_keys key_files;
-    const char *pool; /* as for areg_use_pool(), but NULL leaves it to AREG_POOL */
-    bool has_objects; /* the pool is an object pool: only reads and writes, of any size, and without a cache */
+    const char *pool;   /* as for areg_use_pool(), but NULL leaves it to AREG_POOL */
+    unsigned hub_count; /* above 1: the clients take so many hubs in turn */
+    bool has_objects;   /* the pool is an object pool: only reads and writes, of any size, and without a cache */
     struct key_choice keys;
     uint64_t tag_count;       /* above 0: the keys are logs, whose records have one of so many tags (load_logs.c) */
     uint64_t directory_count; /* the keys lie in d0/, d1/, ... in turn; 0: in none */

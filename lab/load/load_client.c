@@ -14,7 +14,8 @@
 #include <sys/random.h>
 #include <time.h>
 
-/* The load also runs with the library of an older release, which lacks this function. */
+/* The load also runs with the library of an older release, which lacks these functions. */
+#pragma weak areg_clone_on_hub
 #pragma weak areg_update
 
 /* How often a waiting client checks whether it must stop. */
@@ -22,7 +23,17 @@ enum { STOP_POLL_MS = 50 };
 /* The library's limit; each object has several pieces under way. */
 enum { OBJECT_INFLIGHT_MAX = 4096 };
 
-static enum areg_error open_handle(const struct load_options *load, struct areg_client **handle,
+static enum areg_error move_to_hub(struct areg_client **handle, unsigned hub_index)
+{
+    struct areg_client *first = *handle;
+    if (!areg_clone_on_hub)
+        return AREG_EVERSION;
+    const enum areg_error error = areg_clone_on_hub(handle, first, hub_index);
+    areg_close(first);
+    return error;
+}
+
+static enum areg_error open_handle(const struct load_options *load, unsigned index, struct areg_client **handle,
                                    char why[LOAD_WHY_BYTES])
 {
     const struct areg_options options = {
@@ -39,6 +50,8 @@ static enum areg_error open_handle(const struct load_options *load, struct areg_
                                 : areg_open(handle, load->where, &options);
     if (!error && load->pool && (error = areg_use_pool(*handle, load->pool)) != AREG_OK)
         snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(*handle));
+    if (!error && load->hub_count > 1 && (error = move_to_hub(handle, index % load->hub_count)) != AREG_OK)
+        snprintf(why, LOAD_WHY_BYTES, "cannot use several hubs: %s", areg_strerror(error));
     if (!error && load->cache_bytes > 0 && (error = areg_cache_set(*handle, load->cache_bytes)) != AREG_OK)
         snprintf(why, LOAD_WHY_BYTES, "cannot create the cache: %s", areg_strerror(error));
     return error;
@@ -50,7 +63,7 @@ enum areg_error load_probe_objects(const struct load_options *options, char why[
     struct areg_object *object = NULL;
     char key[LOAD_KEY_BYTES];
     load_print_key(options, 0, key);
-    enum areg_error error = open_handle(options, &handle, why);
+    enum areg_error error = open_handle(options, 0, &handle, why);
     if (!error) {
         error = areg_object_open(handle, key, strlen(key), NULL, &object);
         snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(handle));
@@ -87,9 +100,9 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
     const struct load_options *load = &shared->options;
     const bool is_mixed = index >= load->reader_count + load->writer_count;
     client->read_percent = is_mixed ? load->read_percent : index < load->reader_count ? 100 : 0;
-    enum areg_error error = open_handle(load, &client->handle, why);
+    enum areg_error error = open_handle(load, index, &client->handle, why);
     for (unsigned i = 0; !error && load->runs_chains && i < LOAD_CHAIN_FUNCTION_COUNT - 1; i++)
-        error = open_handle(load, &client->later_handles[i], why);
+        error = open_handle(load, index, &client->later_handles[i], why);
     if (!error && load->sessions != LOAD_NO_SESSIONS && !load->runs_chains) {
         snprintf(why, LOAD_WHY_BYTES, "out of memory");
         error = areg_session_begin(client->handle, NULL, load->max_age_ms, &client->session);

@@ -69,6 +69,20 @@ class Truth(unittest.TestCase):
             self.assert_hosts_count_the_same(cluster, "replica", "puts", "write", "--mix", "w", asked=3)
             self.assert_hosts_count_the_same(cluster, "service", "gets", "read", "--mix", "c", asked=2)
 
+    def test_threads_on_several_hubs_have_a_linearizable_history_and_more_connections(self):
+        with harness.Cluster(hosts=3, code="repl:3", name="hubs", sync="none") as cluster:
+            path = cluster.dir / "load.jsonl"
+            child = cluster.bench_begin("--hubs", 4, "--keys", 3, "--value", "64KiB", "--run", "1h", "--history", path)
+
+            def socket_count():
+                folder = f"/proc/{child.pid}/fd"
+                return sum("socket" in os.path.realpath(f"{folder}/{name}") for name in os.listdir(folder))
+
+            harness.wait_until(lambda: socket_count() >= 4 * 3 and path.exists() and path.stat().st_size > 10000, 30,
+                               "four hubs are at work")
+            cluster.bench_end(child)
+            cluster.check(path)
+
     def test_the_rows_of_all_seconds_are_the_row_of_the_whole(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="rows") as cluster:
             path = cluster.dir / "load.csv"
