@@ -316,6 +316,8 @@ static void announce(const struct call *call, struct service *service)
     if (gateway->handles.hub_count < service->hub_count)
         log_write(&gateway->log, LOG_WARN, "using %u of %u hubs, for lack of file descriptors; raise ulimit -n",
                   gateway->handles.hub_count, (unsigned)service->hub_count);
+    else
+        log_write(&gateway->log, LOG_INFO, "hubs: up to %u", gateway->handles.hub_count);
     if (gateway->expirer.day_s != DAY_S)
         log_write(&gateway->log, LOG_WARN, "objects expire early: a day of the lifecycle rules has %u s",
                   (unsigned)gateway->expirer.day_s);
@@ -354,7 +356,7 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
         {"memory", 0, FLAG_BYTES, &service->memory_bytes, "SIZE",
          "limit the memory; each MiB allows one connection (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
         {"hubs", 0, FLAG_COUNT, &service->hub_count, "COUNT",
-         "connect to each host up to COUNT times, to use as many cores (default: the cores, up to 32)", 1,
+         "connect to each host up to COUNT times, to use as many cores (default: one for each of up to 32 cores)", 1,
          AREG_HUB_COUNT_MAX},
         {"idle-timeout", 0, FLAG_TIME, &service->idle_ms, "TIME", "close a silent connection after TIME (default: 60s)",
          1000, 86400000},

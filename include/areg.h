@@ -229,10 +229,11 @@ AREG_API enum areg_error areg_clone_on_hub(struct areg_client **copy, struct are
 /**
  * Let one thread use several cores for objects, exports and imports. With a `hub_count` above 1, the handle starts up
  * to that many threads, each on its own hub, which move the pieces and values of 64 KiB and more. The threads run no
- * callbacks, get no signals, and end in areg_close(). Clones begin with a count of 1. Since 0.4.0.
+ * callbacks, get no signals, and end in areg_close(). One object uses at most 8. Clones begin with a count of 1.
+ * Since 0.4.0.
  *
  * Returns  AREG_EINVAL (not 1..AREG_HUB_COUNT_MAX, or inside a callback), AREG_EBUSY (operations or calls are under
- * way).
+ * way, or an object is open).
  */
 AREG_API enum areg_error areg_hubs_set(struct areg_client *client, uint32_t hub_count) AREG_MUST_USE;
 

@@ -133,6 +133,8 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         return false;
     if (flags->has_restores && options->has_faults)
         options->faults |= UINT32_C(1) << FAULT_RESTORE;
+    if (flags->has_late_reads && options->has_faults)
+        options->faults |= UINT32_C(1) << FAULT_DISK;
     if (options->reconfigurer_count && options->has_faults && !(options->faults >> FAULT_RECONFIG & 1)) {
         program_fail_usage("--reconfigurers requires the class reconfig in --nemesis");
         return false;
@@ -635,7 +637,7 @@ static enum exit_code run_sim(struct call *call)
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run without objects",
          0, 0},
         {"late-reads", 0, FLAG_SWITCH, &flags.has_late_reads, NULL,
-         "let hosts answer half of the reads late, with the class disk", 0, 0},
+         "let hosts answer half of the reads late; adds the class disk", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},

@@ -119,7 +119,7 @@ static enum exit_code run_begin(struct call *call)
 static enum exit_code run_part(struct call *call)
 {
     struct object_flags own = {.size_bytes = UINT64_MAX};
-    const struct flag flags[] = {OBJECT_SIZE_FLAG(&own), {0}};
+    const struct flag flags[] = {OBJECT_SIZE_FLAG(&own), HUBS_FLAG(call), {0}};
     return run_step(call, AREG_CALL_UPLOAD_PART, flags, &own, print_nothing);
 }
 

@@ -199,7 +199,8 @@ static void print_usage(FILE *to, const struct pool_summary *summary)
     char fragments[UNITS_TEXT_BYTES];
     if (usage->key_count >= 0.5 || usage->value_bytes >= 0.5)
         fprintf(to, "  holds: %.0f %s%s, %s; %s on all hosts\n", usage->key_count,
-                summary->pool.kind == POOL_OBJECTS ? "object" : "key", usage->key_count < 1.5 ? "" : "s",
+                summary->pool.kind == POOL_OBJECTS ? "object" : "key",
+                usage->key_count >= 0.5 && usage->key_count < 1.5 ? "" : "s",
                 print_estimate(usage->value_bytes, values), print_estimate(usage->fragment_bytes, fragments));
 }
 

@@ -62,7 +62,7 @@ def case_locks(bench: Comparison) -> None:
         with cluster.fresh():
             cluster.measure("fill", *load)
             shares = [get(cluster)["percent"] for _ in range(bench.options.repeat)]
-            bench.add(f"S3 gets of 16 MiB, {hub_count} hubs", "% of the CPU time under one lock", shares, **goal)
+            bench.add(f"S3 gets of 16 MiB, {hub_count} hubs", "% of the CPU time under one lock", shares, None, **goal)
 
 
 def case_hubs(bench: Comparison) -> None:
