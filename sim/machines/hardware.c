@@ -267,6 +267,9 @@ static bool try_to_keep(struct sim *sim, const struct breakdown *breakdown, stru
         sim->hosts[i].is_lost = true;
         host_set_add(marked, i);
     }
+    /* A tiny queue is a fault, too. With one place and a slow disk, a host serves too few requests for any deadline. */
+    if (breakdown->fault == HARDWARE_SLOW)
+        sim->queue_max = QUEUE_MESSAGE_COUNT_MAX;
     return true;
 }
 
