@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import json
 import pathlib
 import resource
 import sys
@@ -20,6 +21,7 @@ HOST_MIB = 128 if IS_SLOW else 80
 GATEWAY_MIB = 1024 if IS_SLOW else 256  # Each MiB allows one connection.
 SLOW_DISK = {"DISK_READ_MS": "50", "DISK_BYTES_PER_S": "100000000"}
 PATIENCE_S = 600
+CONNECTION_KIB = 64  # beside limits.memory, as the manual says
 
 
 def setUpModule():
@@ -34,9 +36,9 @@ class Crowds(unittest.TestCase):
         self.peaks = Peaks({"s1": hosts["s1"].process})
         self.addCleanup(self.peaks.end)
 
-    def assert_host_stayed_within_its_memory(self):
-        print(f"the host's peak: {self.peaks.mib['s1']:.0f} of {HOST_MIB} MiB", file=sys.stderr)
-        self.assertLess(self.peaks.mib["s1"], HOST_MIB)
+    def assert_host_stayed_within_its_memory(self, more_mib=0):
+        print(f"the host's peak: {self.peaks.mib['s1']:.0f} of {HOST_MIB + more_mib} MiB", file=sys.stderr)
+        self.assertLess(self.peaks.mib["s1"], HOST_MIB + more_mib)
 
     def test_a_host_serves_every_client_within_its_memory(self):
         script = pathlib.Path(__file__).with_name("busy_clients.py")
@@ -45,6 +47,16 @@ class Crowds(unittest.TestCase):
         result = must(harness.run(command, seconds_max=2 * PATIENCE_S))
         self.assertEqual(int(result.stdout), PROCESS_COUNT, result.stderr.decode()[-4000:])
         self.assert_host_stayed_within_its_memory()
+
+    @unittest.skipUnless(IS_SLOW, "takes a minute")
+    def test_a_host_stays_within_its_memory_with_a_thousand_connections(self):
+        values = "--value", "1MiB", "--keys", 32, "--timeout", f"{PATIENCE_S}s"
+        self.cluster.bench(*values, "--mix", "w", "--dist", "in-turn", "--clients", 1, "--ops", 32)
+        crowd = "--mix", "a", "--no-fill", "--hubs", 64, "--clients", 64, "--ops", 128  # Each hub is a connection.
+        for child in [self.cluster.bench_begin(*values, *crowd) for _ in range(16)]:
+            result = json.loads(must(harness.finish(child, 2 * PATIENCE_S)).stdout)
+            self.assertEqual(result["read"]["ok"] + result["write"]["ok"], 128)
+        self.assert_host_stayed_within_its_memory(more_mib=16 * 64 * CONNECTION_KIB // 1024)
 
     def test_a_gateway_with_eight_hubs_stays_within_its_memory(self):
         def work(number):
