@@ -156,11 +156,11 @@ class Queues(HostTest):
         flags = "--keys", 16, "--value", "1MiB", "--dist", "in-turn", "--clients", 1
         self.cluster.bench("--mix", "w", *flags, "--ops", 16)
         self.put("key", MIB)
-        for _ in range(50 if IS_SLOW else 4):  # Together, their fetches are larger than the memory for replies.
+        for _ in range(50 if IS_SLOW else 8):  # Together, their fetches are larger than the memory for replies.
             fetch_count = self.fetch_count()
             with self.disk.blocked("large"):
                 load = self.cluster.bench_begin("--mix", "c", *flags, "--no-fill", "--depth", 16, "--timeout", "120s")
-                self.await_fetches(fetch_count + 4)
+                self.await_fetches(fetch_count + 2)  # one client's share
                 load.kill()
                 load.wait()
             self.assert_holds("key")
