@@ -112,7 +112,7 @@ __attribute__((visibility("default"))) ssize_t preadv2(int descriptor, const str
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
 long __real_syscall(long number, ...);
-long __wrap_syscall(long number, long a, long b, long c, long d, long e);
+long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 
 /* Each punch takes 50 ms. */
@@ -123,14 +123,14 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
     return 0;
 }
 
-long __wrap_syscall(long number, long a, long b, long c, long d, long e)
+long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f)
 {
     if (number == disk.failing_call) {
         disk.failing_call = -1;
         errno = disk.call_errno;
         return -1;
     }
-    const long result = __real_syscall(number, a, b, c, d, e);
+    const long result = __real_syscall(number, a, b, c, d, e, f);
     disk.context_count += (number == SYS_io_setup && result == 0) - (number == SYS_io_destroy);
     return result;
 }
