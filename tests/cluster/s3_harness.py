@@ -412,8 +412,8 @@ class Gateway(harness.Workspace):
         return self
 
     def __exit__(self, *error):
+        self.resume()  # First: at the exit, SIGCONT would discard the SIGSTOP of LeakSanitizer, which then hangs.
         self.process.terminate()
-        self.resume()
         exit_code = harness.finish(self.process, SECONDS_MAX).returncode
         assert exit_code == self._exit_code, f"the gateway's exit code is {exit_code}: {self.log()[-6000:]}"
         super().__exit__(*error)
