@@ -160,7 +160,7 @@ class Queues(HostTest):
             fetch_count = self.fetch_count()
             with self.disk.blocked("large"):
                 load = self.cluster.bench_begin("--mix", "c", *flags, "--no-fill", "--depth", 16, "--timeout", "120s")
-                self.await_fetches(fetch_count + 2)  # one client's share
+                self.await_fetches(fetch_count + 1)  # Its share shrinks while vanished clients hold replies.
                 load.kill()
                 load.wait()
             self.assert_holds("key")
