@@ -76,7 +76,7 @@ const char *map_machine_of(const struct map *map, const struct host_id *id, cons
                                                             : address_machine(address, machine);
 }
 
-/* The name that was given to the other hosts at this address. NULL if there are none, or their names differ. */
+/* The machine name that other hosts at this address have. NULL if there is no such host, or if their names differ. */
 static const char *find_name_at(const struct map *map, const struct host_id *id, const char *machine)
 {
     char other_machine[ADDRESS_BYTES_MAX + 1];

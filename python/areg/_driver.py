@@ -31,7 +31,8 @@ T = TypeVar("T")
 Step = Callable[[ctypes.c_void_p], object]
 
 _SLICE_SECONDS = SIGNAL_WAIT_MS / 1000
-_STALL_SECONDS = 2 * _SLICE_SECONDS  # A leader without a turn for so long is replaced: it may be in a signal handler.
+# If the leader has done no work for this long, another thread takes over. The leader may be in a signal handler.
+_STALL_SECONDS = 2 * _SLICE_SECONDS
 
 
 def _no_step(_: object) -> None:
