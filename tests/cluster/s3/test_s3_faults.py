@@ -113,7 +113,7 @@ class Clusters(S3Test):
         cluster = create_pool(self.enterContext(ProxiedCluster("s3-slow", 1, code="repl:1")))
         self.start("--timeout", "60s", cluster=cluster)
         self.s3.put(source := f"{self.bucket}/source", data := LARGE * 4).expect()
-        cluster.proxies["s1"].slow(6 * MIB)
+        cluster.proxies["s1"].slow(2 * MIB)  # Even on a connection of its own, a copy takes 10 s.
         request = self.s3.sign("PUT", self.path, headers={"x-amz-copy-source": source, "if-none-match": "*"})
         copies = [self.enterContext(Connection(self.gateway, request)) for _ in range(2)]
         for copy in copies:
