@@ -546,9 +546,7 @@ void host_receive(struct sim *sim, const struct sim_caller *from, struct packet 
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request) ||
             reports_intercept(sim, from, &request) || answer_held(sim, &request, from))
             continue;
-        if (request.kind == MESSAGE_WATCH)
-            watch_hosts_take(sim, from, &request);
-        else if (message_is_read_only(request.kind))
+        if (message_is_read_only(request.kind))
             reads_take(sim, from, &request, packet->header);
         else if (!answer_claim(sim, &request, from) && admit_write(sim, from, &request, write_count))
             writes[write_count++] = request;

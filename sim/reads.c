@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "sim/inside.h"
+#include "sim/subjects/watch_hosts.h"
 
 #include <stdlib.h>
 
@@ -53,6 +54,10 @@ static void check_late_reply(struct sim *sim, const struct sim_host *host, struc
 static bool answer(struct sim *sim, const struct sim_caller *to, const struct request *request,
                    struct fragment_fetch *fetch)
 {
+    if (request->kind == MESSAGE_WATCH) {
+        watch_hosts_take(sim, to, request);
+        return true;
+    }
     const uint32_t host_index = to->host_index;
     const struct sim_host *host = &sim->hosts[host_index];
     struct reply reply;
@@ -92,10 +97,9 @@ static void plan_step(struct sim *sim, const struct late_read *read)
              (struct event){.kind = EVENT_READ, .a = read->caller.host_index, .b = read->number});
 }
 
-static bool misses_cache(struct sim *sim, const struct request *request)
+bool reads_miss_cache(struct sim *sim)
 {
-    return sim->options.late_reads == SIM_CALLS_ON && replica_reads_registers(request) &&
-           fault_is_on(sim, FAULT_DISK) && random_below(&sim->random, 2);
+    return sim->options.late_reads == SIM_CALLS_ON && fault_is_on(sim, FAULT_DISK) && random_below(&sim->random, 2);
 }
 
 void reads_take(struct sim *sim, const struct sim_caller *from, const struct request *request, struct slice header)
@@ -107,7 +111,7 @@ void reads_take(struct sim *sim, const struct sim_caller *from, const struct req
         connection_answer(sim, from, &busy);
         return;
     }
-    const bool misses = misses_cache(sim, request);
+    const bool misses = replica_reads_registers(request) && reads_miss_cache(sim);
     const bool has_cold_index = misses && random_below(&sim->random, 4) == 0;
     if (!has_cold_index && answer(sim, from, request, misses ? &fetch : NULL))
         return;
@@ -146,7 +150,7 @@ void reads_go_on(struct sim *sim, uint32_t host_index, uint32_t read_number)
         if (read->fetch.place != 0)
             store_fragment_fetch(host->store, &read->fetch);
         else
-            replica_warm(host->store, &read->request);
+            replica_warm(host->replica, host->store, &read->request);
         read->is_fetched = true;
         plan_step(sim, read);
         return;

@@ -11,6 +11,8 @@ struct sim;
 struct sim_caller;
 struct sim_host;
 
+/** Draws whether the page cache lacks what a host needs now. */
+bool reads_miss_cache(struct sim *sim);
 /** Answer a request now, or later. `header` is the packet's, in which the request's slices lie. */
 void reads_take(struct sim *sim, const struct sim_caller *from, const struct request *request, struct slice header);
 /** The next step of a late read is due, unless its host has crashed. */

@@ -99,14 +99,14 @@ static struct parked_read *await_read(struct reader *reader)
     return read;
 }
 
-static void make_read(struct store *store, struct parked_read *read)
+static void make_read(const struct host *host, struct parked_read *read)
 {
     if (read->fetch.place != 0) {
-        store_fragment_fetch(store, &read->fetch);
+        store_fragment_fetch(host->store, &read->fetch);
         return;
     }
     const uint64_t fault_count = thread_fault_count();
-    replica_warm(store, &read->request);
+    replica_warm(host->replica, host->store, &read->request);
     read->has_faulted = thread_fault_count() > fault_count;
 }
 
@@ -118,7 +118,7 @@ static void *run(void *arg)
     for (struct parked_read *read; (read = await_read(reader));) {
         set_begun(reader, clock_now_ns());
         pthread_mutex_unlock(&readers->lock);
-        make_read(readers->options.host->store, read);
+        make_read(readers->options.host, read);
         pthread_mutex_lock(&readers->lock);
         set_begun(reader, 0);
         append(&readers->done, read);

@@ -88,7 +88,7 @@ static void send_replies(struct service *service)
 {
     take_done(service);
     hint_clients(service);
-    watch_driver_answer(&service->watches, service->now_ns);
+    watch_driver_answer(&service->watches, service->now_ns, service_index_is_cold(service) ? INDEX_COLD : INDEX_CACHED);
     peers_send(service->peers, service->now_ns);
 }
 
@@ -247,12 +247,6 @@ static void take_scrub(struct service *service, const struct sender *from, const
     service_add_reply(service, from->peer, &reply);
 }
 
-static void take_watch(struct service *service, const struct sender *from, const struct request *request)
-{
-    if (!watch_driver_take(&service->watches, from->peer, request))
-        answer_busy(service, from->peer, request);
-}
-
 /* ---------------------------------------------------------------- the fence */
 
 static void answer_fenced(struct service *service, struct peer *from, const struct request *request)
@@ -316,7 +310,6 @@ static void (*const HANDLERS[MESSAGE_KIND_MAX + 1])(struct service *, const stru
     [MESSAGE_HELLO] = answer_hello,
     [MESSAGE_ALLOW] = answer_allow,
     [MESSAGE_SCRUB] = take_scrub,
-    [MESSAGE_WATCH] = take_watch,
 };
 
 static void answer_unsupported(struct service *service, struct peer *from, const struct request *request)

@@ -42,7 +42,7 @@ static void note_faults(struct service *service, uint64_t count)
 void service_look_for_faults(struct service *service)
 {
     const uint64_t now_ns = clock_now_ns();
-    if (!service->txn || now_ns < service->fault_look_ns + FAULT_LOOK_NS)
+    if (now_ns < service->fault_look_ns + FAULT_LOOK_NS)
         return;
     const uint64_t fault_count = thread_fault_count();
     if (service->fault_look_ns != 0) /* The faults of the start do not count. */
@@ -104,10 +104,22 @@ static enum areg_error read_store(struct service *service, const struct request 
     return error;
 }
 
+static void take_watch(struct service *service, struct peer *from, const struct request *request)
+{
+    if (watch_driver_take(&service->watches, from, request))
+        return;
+    const struct reply busy = reply_for(request, REPLY_BUSY);
+    service_add_reply(service, from, &busy);
+}
+
 /* False: a reader must first make the fetch. */
 static bool answer(struct service *service, struct peer *from, const struct request *request,
                    struct fragment_fetch *fetch)
 {
+    if (request->kind == MESSAGE_WATCH) {
+        take_watch(service, from, request);
+        return true;
+    }
     struct reply reply;
     const enum areg_error error = read_store(service, request, fetch, &reply);
     if (error == AREG_EBUSY && fetch->place != 0 && !fetch->is_done)

@@ -65,7 +65,7 @@ static void post(struct watch_driver *driver, uint64_t now_ns, struct peer *to, 
     peer_release(to);
 }
 
-void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns)
+void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns, enum index_state index)
 {
     struct store_txn *txn = NULL;
     if (!driver->watchers)
@@ -81,7 +81,7 @@ void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns)
     do {
         struct watch_caller caller;
         struct reply reply;
-        if (watchers_answer(driver->watchers, txn, now_ns, &caller, &reply))
+        if (watchers_answer(driver->watchers, txn, index, now_ns, &caller, &reply))
             post(driver, now_ns, caller.peer, &reply);
     } while (watchers_wake_ns(driver->watchers) == 0 && clock_now_ns() < end_ns);
     store_abort(txn);

@@ -28,7 +28,7 @@ void watch_driver_fini(struct watch_driver *driver);
 /** False: answer BUSY. */
 bool watch_driver_take(struct watch_driver *driver, struct peer *from, const struct request *request) MUST_USE;
 /** Post a bounded number of the replies that are due. The caller has no transaction open. */
-void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns);
+void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns, enum index_state index);
 /** The shorter of `wait_ms` (-1: for ever) and the time until replies are due. */
 int watch_driver_wait_ms(const struct watch_driver *driver, int wait_ms);
 struct watch_figures watch_driver_figures(const struct watch_driver *driver);

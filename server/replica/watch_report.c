@@ -6,6 +6,7 @@
 #include "server/dap/config.h"
 #include "server/replica/engine.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* One step writes at most a descriptor and the heads of two hints. */
@@ -73,10 +74,8 @@ static struct slice encode_cursor(struct watch_report *report)
 }
 
 /* The sender may have made it up, so it must not lead to other shards than those that the guard has seen. */
-static bool decode_cursor(struct watch_report *report)
+static bool decode_cursor(const struct request *request, struct watch_cursor *cursor, uint32_t *skipped_count)
 {
-    const struct request *request = report->request;
-    struct watch_cursor *cursor = &report->cursor;
     struct bytes_reader reader = bytes_reader_on(request->watch.cursor.at, request->watch.cursor.bytes);
     cursor->run = bytes_get_u64(&reader);
     cursor->position = bytes_get_u64(&reader);
@@ -87,10 +86,17 @@ static bool decode_cursor(struct watch_report *report)
     cursor->has_gap = flags & CURSOR_GAP;
     cursor->shard = bytes_get_u32(&reader);
     cursor->slot = bytes_get_u32(&reader);
-    report->skipped_count = bytes_get_u32(&reader);
+    *skipped_count = bytes_get_u32(&reader);
     cursor->after = bytes_get_text(&reader);
     return bytes_reader_is_done(&reader) && cursor->after.bytes <= AREG_KEY_BYTES_MAX &&
            (cursor->stage == LISTING_NONE || watches_shard(request, cursor->shard));
+}
+
+bool watch_continues_listing(const struct request *request)
+{
+    struct watch_cursor cursor;
+    uint32_t skipped_count;
+    return decode_cursor(request, &cursor, &skipped_count) && cursor.stage != LISTING_NONE;
 }
 
 /* Continue at the request's cursor, or else list everything. */
@@ -98,7 +104,7 @@ static void resume(struct watch_report *report, uint64_t quiet_end)
 {
     struct watch_cursor *cursor = &report->cursor;
     const struct hint_ring *ring = report->ring;
-    const bool is_known = report->request->watch.cursor.bytes > 0 && decode_cursor(report) &&
+    const bool is_known = decode_cursor(report->request, cursor, &report->skipped_count) &&
                           cursor->run == report->options->run && cursor->position <= ring->end && !has_opened(report);
     if (is_known && cursor->position < quiet_end)
         cursor->position = quiet_end;
@@ -324,6 +330,43 @@ static enum areg_error take_listing_step(struct watch_report *report)
     return AREG_OK;
 }
 
+static enum areg_error list_until_full(struct watch_report *report)
+{
+    enum areg_error error = AREG_OK;
+    report->step_count = 0;
+    while (error == AREG_OK && report->cursor.stage != LISTING_NONE && has_room(report, WATCH_PAGE_BYTES_MAX)) {
+        report->step_count++;
+        error = take_listing_step(report);
+    }
+    return error;
+}
+
+static bool refuses_nothing(const struct request *request, struct reply *refusal, void *arg)
+{
+    (void)request;
+    (void)refusal;
+    (void)arg;
+    return false;
+}
+
+/* It writes a page that nobody reads. The ring and the fence belong to the network thread, so both are left out. */
+void watch_warm(struct replica *replica, struct store_txn *txn, const struct request *request)
+{
+    const struct watchers_options options = {replica, .step_count_max = WATCH_STEP_COUNT_MAX,
+                                             .refuses = refuses_nothing};
+    struct watch_report *report = calloc(1, sizeof *report);
+    if (report && decode_cursor(request, &report->cursor, &report->skipped_count)) {
+        report->options = &options;
+        report->txn = txn;
+        report->request = request;
+        report->page = bytes_writer_on(report->page_room, sizeof report->page_room);
+        memberships_enter(&replica->memberships);
+        (void)!list_until_full(report);
+        memberships_leave(&replica->memberships);
+    }
+    free(report);
+}
+
 /* ---------------------------------------------------------------- the reply */
 
 static enum areg_error fill_page(struct watch_report *report)
@@ -332,15 +375,11 @@ static enum areg_error fill_page(struct watch_report *report)
         report->reply->status = REPLY_DELETED;
         return AREG_OK;
     }
+    const bool is_warmed = report->cursor.stage != LISTING_NONE && !report->reply->watch.is_restarted;
     report->step_count = 0;
-    enum areg_error error = report_ring(report);
-    report->step_count = 0;
+    const enum areg_error error = report_ring(report);
     report->has_listed = report->cursor.stage != LISTING_NONE;
-    while (error == AREG_OK && report->cursor.stage != LISTING_NONE && has_room(report, WATCH_PAGE_BYTES_MAX)) {
-        report->step_count++;
-        error = take_listing_step(report);
-    }
-    return error;
+    return error || (report->index == INDEX_COLD && !is_warmed) ? error : list_until_full(report);
 }
 
 enum areg_error watch_report_write(struct watch_report *report, struct store_txn *txn, const struct request *request,

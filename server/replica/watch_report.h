@@ -1,5 +1,5 @@
 /*
- * Writes one reply to a WATCH, from the ring of hints and from the store. Only watchers.c uses it.
+ * Writes one reply to a WATCH, from the ring of hints and from the store. Only watchers.c and warm.c use it.
  */
 #ifndef SERVER_REPLICA_WATCH_REPORT_H
 #define SERVER_REPLICA_WATCH_REPORT_H
@@ -28,10 +28,11 @@ struct watch_cursor {
     struct slice after; /* borrowed */
 };
 
-/** Set `options` and `ring`. The rest is the scratch memory of one reply. */
+/** Set `options`, `ring` and `index`. The rest is the scratch memory of one reply. */
 struct watch_report {
     const struct watchers_options *options;
     const struct hint_ring *ring;
+    enum index_state index;
     struct store_txn *txn;
     const struct request *request;
     struct reply *reply;
@@ -59,5 +60,10 @@ bool watch_wants(const struct request *request, const struct hint *hint, struct 
  */
 enum areg_error watch_report_write(struct watch_report *report, struct store_txn *txn, const struct request *request,
                                    uint64_t quiet_end, struct reply *reply) MUST_USE;
+
+/** Whether the request's cursor is inside a listing. */
+bool watch_continues_listing(const struct request *request);
+/** Any thread: make the look-ups for the next page of that listing. */
+void watch_warm(struct replica *replica, struct store_txn *txn, const struct request *request);
 
 #endif

@@ -238,13 +238,14 @@ static bool is_news(const struct watch_report *report, const struct reply *reply
     return reply->status != REPLY_OK || reply->payload.bytes > 0 || reply->watch.has_more || report->has_listed;
 }
 
-bool watchers_answer(struct watchers *watchers, struct store_txn *txn, uint64_t now_ns, struct watch_caller *caller,
-                     struct reply *reply)
+bool watchers_answer(struct watchers *watchers, struct store_txn *txn, enum index_state index, uint64_t now_ns,
+                     struct watch_caller *caller, struct reply *reply)
 {
     struct waiter *waiter = watchers->ready.first;
     CHECK(waiter != NULL);
     dequeue(&watchers->ready, waiter);
     struct watch_report *report = &watchers->tables->report;
+    report->index = index;
     if (!watchers->with.refuses(&waiter->request, reply, watchers->with.arg)) {
         if (watch_report_write(report, txn, &waiter->request, waiter->quiet_end, reply) != AREG_OK)
             *reply = reply_for(&waiter->request, REPLY_BUSY);

@@ -31,6 +31,12 @@ struct watch_caller {
     uint32_t words[3];
 };
 
+/**
+ * With a cold index, a reply lists only what its request's cursor names, which the driver has passed to replica_warm().
+ * Any other listing begins with the next request.
+ */
+enum index_state { INDEX_CACHED, INDEX_COLD };
+
 struct watchers;
 
 /** NULL if out of memory. It takes little until the first request. */
@@ -48,8 +54,8 @@ uint64_t watchers_wake_ns(const struct watchers *watchers);
  * Look at one waiting request. False: it is held now. Otherwise it has ended with `reply`, whose cursor is lent until
  * the next call, and whose payload is counted. After an error of the store, or without memory, the reply is BUSY.
  */
-bool watchers_answer(struct watchers *watchers, struct store_txn *txn, uint64_t now_ns, struct watch_caller *caller,
-                     struct reply *reply);
+bool watchers_answer(struct watchers *watchers, struct store_txn *txn, enum index_state index, uint64_t now_ns,
+                     struct watch_caller *caller, struct reply *reply);
 
 struct watch_figures {
     uint64_t held_count; /* at present */

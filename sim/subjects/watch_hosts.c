@@ -1,6 +1,7 @@
 #include "sim/subjects/watch_hosts.h"
 
 #include "sim/inside.h"
+#include "sim/reads.h"
 
 static bool is_refused(const struct request *request, struct reply *refusal, void *arg)
 {
@@ -48,7 +49,8 @@ uint64_t watch_hosts_answer(struct sim *sim, uint32_t host_index)
     while (watchers_wake_ns(host->watchers) == 0) {
         struct store_txn *txn = host_begin(host, STORE_READ);
         struct watch_caller caller;
-        const bool has_ended = watchers_answer(host->watchers, txn, now_ns, &caller, &reply);
+        const enum index_state index = reads_miss_cache(sim) ? INDEX_COLD : INDEX_CACHED;
+        const bool has_ended = watchers_answer(host->watchers, txn, index, now_ns, &caller, &reply);
         store_abort(txn);
         if (!has_ended)
             continue;

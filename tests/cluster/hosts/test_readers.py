@@ -17,6 +17,7 @@ from slow_disks import PATIENCE_S
 
 MIB = 1 << 20
 SMALL_BYTES = 20_000  # too large for the index
+INDEX_KEYS = "--keys", 20_000, "--value", 1500
 EXIT_NOT_FOUND = 3
 
 chance = harness.seeded_random()
@@ -274,28 +275,35 @@ class Pages(HostTest):
     def fault_count(self, thread):
         return sum(int(fields[9]) for fields in self.thread_states(thread))
 
-    @harness.slow
-    def test_look_ups_move_to_the_readers_when_the_index_has_left_the_page_cache(self):
+    def assert_readers_take_the_faults(self, read):
         def read_evicted():
             self.evict_index()
-            self.cluster.bench("--mix", "c", *keys, "--no-fill", "--dist", "uniform", "--ops", 200)
+            read()
 
-        keys = "--keys", 20_000, "--value", 1500
         self.start()
-        self.cluster.bench("--mix", "w", *keys, "--dist", "in-turn", "--depth", 32, "--ops", 20_000)
+        self.cluster.bench("--mix", "w", *INDEX_KEYS, "--dist", "in-turn", "--depth", 32, "--ops", 20_000)
         self.assertEqual(self.host.stop(), 0)  # This moves all records from the log into the index.
         self.host.start()
         read_evicted()
         if self.fault_count("aregd network") == 0:
             self.skipTest("this file system keeps its pages")
         read_evicted()
-        before = self.fetch_count(), self.fault_count("aregd network"), self.fault_count("aregd reader")
+        before = self.fault_count("aregd network"), self.fault_count("aregd reader")
         for _ in range(10):
             read_evicted()
-        network, readers = self.fault_count("aregd network") - before[1], self.fault_count("aregd reader") - before[2]
+        network, readers = self.fault_count("aregd network") - before[0], self.fault_count("aregd reader") - before[1]
         print(f"major faults: {network} in the network thread, {readers} in the readers", file=sys.stderr)
-        self.assertGreater(self.fetch_count() - before[0], 1000)
         self.assertLess(network, readers / 4)
+
+    @harness.slow
+    def test_look_ups_move_to_the_readers_when_the_index_has_left_the_page_cache(self):
+        flags = "--mix", "c", *INDEX_KEYS, "--no-fill", "--dist", "uniform", "--ops", 200
+        self.assert_readers_take_the_faults(lambda: self.cluster.bench(*flags))
+        self.assertGreater(self.fetch_count(), 1000)
+
+    @harness.slow
+    def test_the_listings_of_watches_move_to_the_readers_too(self):
+        self.assert_readers_take_the_faults(lambda: must(self.cluster.areg("watch", "", "--prefix", "-n", 2000)))
 
     def heap_bytes(self, field):
         sizes = re.findall(rf"\[heap\]\n(?:.*\n)*?{field}:\s*(\d+)", self.process_file("smaps").read_text())

@@ -31,7 +31,7 @@ static void the_network_thread_rests_while_the_store_refuses_transactions(void *
     assert_int_equal(watch_driver_wait_ms(&driver, -1), 0);
 
     /* A time in the future, so that a slow machine cannot use up the pause. */
-    watch_driver_answer(&driver, clock_now_ns() + UINT64_C(60000000000));
+    watch_driver_answer(&driver, clock_now_ns() + UINT64_C(60000000000), INDEX_CACHED);
     assert_in_range(watch_driver_wait_ms(&driver, -1), 1, 61000);
     assert_int_equal(watchers_wake_ns(driver.watchers), 0); /* The request still waits. */
     watchers_destroy(driver.watchers, release);

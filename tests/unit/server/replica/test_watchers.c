@@ -21,6 +21,7 @@ enum { RING_COUNT = 8, HELD_COUNT = 3, TEXT_BYTES = 512 };
 
 static struct test_host host;
 static struct watchers *watchers;
+static enum index_state index_state;
 static const struct config_id *refused; /* by the fence; NULL: none */
 
 /* The client's side of one watch. */
@@ -54,6 +55,7 @@ static int start(void **state)
     open_host(&host, ONE_POOL, 1);
     renew_watchers(1, WATCH_STEP_COUNT_MAX);
     refused = NULL;
+    index_state = INDEX_CACHED;
     return 0;
 }
 
@@ -114,7 +116,7 @@ static const char *heard(const struct watch *watch)
     while (watchers_wake_ns(watchers) == 0) {
         struct watch_caller caller;
         struct reply answer;
-        if (watchers_answer(watchers, txn, host.now_ns, &caller, &answer))
+        if (watchers_answer(watchers, txn, index_state, host.now_ns, &caller, &answer))
             take_reply(caller.peer, &answer);
     }
     store_abort(txn);
@@ -141,6 +143,22 @@ static void catch_up_and_wait(struct watch *watch)
 }
 
 /* ---------------------------------------------------------------- listings */
+
+static void with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listing(void **state)
+{
+    (void)state;
+    put(&genesis[0], "a", 1);
+    index_state = INDEX_COLD;
+    struct watch watch = watch_of("a", 1);
+    for (uint64_t run = 2; run < 4; run++) { /* first without a cursor, then with one of an earlier start */
+        assert_false(replica_reads_registers(&watch.request));
+        assert_string_equal(ask(&watch), "");
+        assert_true(watch.last.watch.is_restarted && watch.last.watch.has_more);
+        assert_true(replica_reads_registers(&watch.request));
+        assert_string_equal(ask(&watch), "final0 list0* a=1 listed0*");
+        renew_watchers(run, WATCH_STEP_COUNT_MAX);
+    }
+}
 
 static void a_watch_begins_with_the_matching_keys_of_each_shard(void **state)
 {
@@ -416,6 +434,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tests[] = {
+        TEST(with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listing),
         TEST(a_watch_begins_with_the_matching_keys_of_each_shard),
         TEST(a_listing_tells_which_tombstones_are_confirmed),
         TEST(a_write_behind_the_position_of_a_listing_is_reported),
