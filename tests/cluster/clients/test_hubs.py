@@ -9,11 +9,12 @@ import unittest
 import harness
 import slow_disks
 from harness import must, wait_until
+from proxy import ProxiedCluster
 from slow_disks import PATIENCE_S
 
 MIB = 1 << 20
 PIECE_BYTES = 4 * MIB
-EXIT_USAGE = 2
+EXIT_ERROR, EXIT_USAGE, EXIT_DENIED = 1, 2, 7
 HUBS = "--hubs", 4
 OBJECT = "--pool", "objects", "object"
 
@@ -212,6 +213,41 @@ class Sealed(HubsTest):
             self.copy_values()
         stored = b"".join(disk.fragments.read_bytes() for disk in self.disks)
         self.assertNotIn(True, [DATA[offset : offset + 32] in stored for offset in range(0, 5 * PIECE_BYTES, 5 * MIB)])
+
+    def test_hubs_have_only_the_rights_of_their_handle_and_lose_them_with_it(self):
+        def use_key(name, role):
+            self.variables |= harness.environment(harness.admit(self.cluster, name, role).seeds)
+
+        self.areg("put", *OBJECT, stdin=DATA)
+        use_key("writer", "write")
+        put = self.begin_put()
+        must(self.cluster.reconfig("allow", "del", "writer"))
+        use_key("reader", "read")
+        self.finish(put, DATA, EXIT_DENIED)
+        self.finish(self.begin("put", *OBJECT, *HUBS), DATA + DATA, EXIT_DENIED)
+        self.assert_same(self.read_on_hubs(3, "get", *OBJECT), DATA)
+
+
+class Limits(HubsTest):
+    """The hosts have little room, and are behind proxies."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(ProxiedCluster("hubs", 3, ["--quota", "48MiB"], code="ec:2+1"))
+        must(self.cluster.reconfig("pool", "create", "objects", "--objects", "--code", "ec:2+1", "--shards", 1))
+        self.hosts = list(self.cluster.hosts)
+        self.variables = harness.environment(self.cluster.seeds)
+
+    def test_a_put_that_fills_the_hosts_says_so_and_leaves_the_old_object(self):
+        self.areg("put", *OBJECT, "old")
+        put = self.begin_writing(DATA, "put", *OBJECT)
+        self.assertIn(b"full", self.finish(put, DATA * 6, EXIT_ERROR))
+        self.assertEqual(self.areg("get", *OBJECT, *HUBS), b"old")
+
+    def test_the_hubs_of_a_distant_client_move_an_object(self):
+        for proxy in self.cluster.proxies.values():
+            proxy.delay(0.02)
+        self.finish(self.begin_writing(DATA, "put", *OBJECT))
+        self.assert_same(self.areg("get", *OBJECT, *HUBS), DATA)
 
 
 class Faults(HubsTest):
