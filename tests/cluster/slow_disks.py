@@ -14,7 +14,8 @@ PATIENCE_S = 120  # for a state; also the timeout of clients whose requests a te
 
 def disk_layer(**variables):
     """Hosts that start within this with statement have the layer, with its gates and these further variables."""
-    layer = harness.BIN_DIR.parent / "tests/cluster/libdisk_layer.so"
+    built = harness.BIN_DIR.parent / "tests/cluster/libdisk_layer.so"  # The release build has no tests.
+    layer = pathlib.Path(os.environ.get("AREG_TEST_DISK_LAYER", built))
     assert layer.exists(), f"{layer} is not built"
     return mock.patch.dict(os.environ, {"LD_PRELOAD": str(layer), "DISK_GATES": "1"} | variables)
 
