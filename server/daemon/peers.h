@@ -62,8 +62,9 @@ bool peers_have_room(const struct peers *peers, const struct peer *peer);
 void peers_count_reply(struct peers *peers, struct slice *payload);
 
 /**
- * What a parked read waits for: room for its reply, or a reader that warms the index or fetches a fragment. In each
- * queue, peers take turns. Except for the index, only those with room for a reply get one.
+ * What a parked read waits for: room for its reply, or a reader that warms the index or fetches a fragment. Listings
+ * count as large. In each queue, peers take turns. Except for the index, only those with room for a reply get
+ * one.
  */
 enum park_queue { PARK_MEMORY, PARK_INDEX_READER, PARK_SMALL_READER, PARK_LARGE_READER, PARK_QUEUE_COUNT };
 
@@ -75,7 +76,8 @@ struct parked_read {
     struct slice header; /* counted */
     struct request request;
     uint64_t arrived_ns;
-    enum park_queue queue; /* the last one */
+    enum park_queue queue; /* the last one, */
+    uint64_t queued_ns;    /* and when it entered that */
     struct fragment_fetch fetch;
     bool has_faulted; /* a reader has waited for the index */
 };

@@ -1,6 +1,7 @@
 /*
  * The reader threads, which wait for the disk in place of the network thread. They fetch a fragment, or load the pages
- * of the index that a request needs. Large fragments have threads of their own, so all other reads pass them.
+ * of the index that a request needs. Large fragments and listings have threads of their own, so other reads
+ * pass them.
  */
 #ifndef SERVER_DAEMON_READERS_H
 #define SERVER_DAEMON_READERS_H

@@ -153,6 +153,18 @@ static enum park_queue queue_for(const struct fragment_fetch *fetch)
     return fetch->fragment_bytes > PIECE_BYTES_MAX ? PARK_LARGE_READER : PARK_SMALL_READER;
 }
 
+/* A listing may need hundreds of pages, and must not hold up the reads of single keys. */
+static enum park_queue warming_queue_for(const struct request *request)
+{
+    return message_has_key(request->kind) ? PARK_INDEX_READER : PARK_LARGE_READER;
+}
+
+static void enqueue(struct service *service, enum park_queue queue, struct parked_read *read)
+{
+    read->queued_ns = service->now_ns;
+    peers_park(service->peers, queue, read);
+}
+
 /* Without memory, the request is dropped, and the client retries. */
 static void park(struct service *service, struct peer *from, const struct request *request, enum park_queue queue,
                  const struct fragment_fetch *fetch)
@@ -161,7 +173,7 @@ static void park(struct service *service, struct peer *from, const struct reques
     if (!read)
         return;
     read->fetch = *fetch;
-    peers_park(service->peers, queue, read);
+    enqueue(service, queue, read);
 }
 
 static bool must_await_memory(const struct service *service, const struct peer *from, const struct request *request)
@@ -174,7 +186,7 @@ void service_take_read(struct service *service, struct peer *from, const struct 
 {
     struct fragment_fetch fetch = {0};
     if (service_index_is_cold(service) && replica_reads_registers(request))
-        park(service, from, request, PARK_INDEX_READER, &fetch);
+        park(service, from, request, warming_queue_for(request), &fetch);
     else if (must_await_memory(service, from, request))
         park(service, from, request, PARK_MEMORY, &fetch);
     else if (!answer(service, from, request, &fetch))
@@ -196,7 +208,7 @@ static void answer_late(struct service *service, struct parked_read *read)
     if (!peer_link_of(read->from)) {
         parked_read_destroy(read);
     } else if (read->queue == PARK_INDEX_READER && must_await_memory(service, read->from, &read->request)) {
-        peers_park(service->peers, PARK_MEMORY, read);
+        enqueue(service, PARK_MEMORY, read);
     } else if (answer(service, read->from, &read->request, &read->fetch)) {
         if (is_get(&read->request))
             latency_add(&service->figures.reads, 1, read->arrived_ns, clock_now_ns());
@@ -205,7 +217,7 @@ static void answer_late(struct service *service, struct parked_read *read)
     } else if (queue_for(&read->fetch) == read->queue) {
         submit(service, read);
     } else {
-        peers_park(service->peers, queue_for(&read->fetch), read);
+        enqueue(service, queue_for(&read->fetch), read);
     }
 }
 
@@ -235,7 +247,7 @@ void service_start_fetches(struct service *service)
     for (enum park_queue queue = PARK_LARGE_READER; queue != PARK_MEMORY; queue--) {
         struct parked_read *read;
         while (readers_have_room(service->readers, queue) && (read = peers_next_parked(service->peers, queue))) {
-            if (service->now_ns < read->arrived_ns + QUEUED_NS_MAX) {
+            if (service->now_ns < read->queued_ns + QUEUED_NS_MAX) {
                 submit(service, read);
             } else {
                 peers_note_due(service->peers, read->from); /* for the reply to a ping */

@@ -72,7 +72,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
 /** Whether the answer to this request looks at registers. */
 bool replica_reads_registers(const struct request *request);
 /** Any thread: look at these registers, so that their pages of the index enter the page cache. */
-void replica_warm(struct replica *replica, struct store *store, const struct request *request);
+void replica_warm(const struct replica *replica, struct store *store, const struct request *request);
 
 /** The reading thread shows each permitted request to this first. True: answer it with REPLY_HELD, and drop it. */
 bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request);

@@ -6,7 +6,6 @@
 #include "server/dap/config.h"
 #include "server/replica/engine.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* One step writes at most a descriptor and the heads of two hints. */
@@ -92,11 +91,17 @@ static bool decode_cursor(const struct request *request, struct watch_cursor *cu
            (cursor->stage == LISTING_NONE || watches_shard(request, cursor->shard));
 }
 
-bool watch_continues_listing(const struct request *request)
+bool watch_continues_listing(const struct request *request, struct watch_cursor *cursor)
 {
-    struct watch_cursor cursor;
     uint32_t skipped_count;
-    return decode_cursor(request, &cursor, &skipped_count) && cursor.stage != LISTING_NONE;
+    return decode_cursor(request, cursor, &skipped_count) && cursor->stage != LISTING_NONE;
+}
+
+/* The listing will show all that the ring has lost since. */
+static bool has_listed_nothing(const struct watch_report *report)
+{
+    const struct watch_cursor *cursor = &report->cursor;
+    return cursor->stage == LISTING_SHARD && !cursor->is_single && cursor->shard == report->request->shard;
 }
 
 /* Continue at the request's cursor, or else list everything. */
@@ -109,6 +114,8 @@ static void resume(struct watch_report *report, uint64_t quiet_end)
     if (is_known && cursor->position < quiet_end)
         cursor->position = quiet_end;
     if (is_known && cursor->stage != LISTING_NONE && PLANTED(PLANT_WATCH_LIST_FIRST))
+        cursor->position = ring->end;
+    if (is_known && cursor->position < ring->first && has_listed_nothing(report))
         cursor->position = ring->end;
     report->is_overrun = is_known && cursor->position < ring->first;
     if (is_known && !report->is_overrun)
@@ -339,32 +346,6 @@ static enum areg_error list_until_full(struct watch_report *report)
         error = take_listing_step(report);
     }
     return error;
-}
-
-static bool refuses_nothing(const struct request *request, struct reply *refusal, void *arg)
-{
-    (void)request;
-    (void)refusal;
-    (void)arg;
-    return false;
-}
-
-/* It writes a page that nobody reads. The ring and the fence belong to the network thread, so both are left out. */
-void watch_warm(struct replica *replica, struct store_txn *txn, const struct request *request)
-{
-    const struct watchers_options options = {replica, .step_count_max = WATCH_STEP_COUNT_MAX,
-                                             .refuses = refuses_nothing};
-    struct watch_report *report = calloc(1, sizeof *report);
-    if (report && decode_cursor(request, &report->cursor, &report->skipped_count)) {
-        report->options = &options;
-        report->txn = txn;
-        report->request = request;
-        report->page = bytes_writer_on(report->page_room, sizeof report->page_room);
-        memberships_enter(&replica->memberships);
-        (void)!list_until_full(report);
-        memberships_leave(&replica->memberships);
-    }
-    free(report);
 }
 
 /* ---------------------------------------------------------------- the reply */

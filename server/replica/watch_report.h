@@ -61,9 +61,7 @@ bool watch_wants(const struct request *request, const struct hint *hint, struct 
 enum areg_error watch_report_write(struct watch_report *report, struct store_txn *txn, const struct request *request,
                                    uint64_t quiet_end, struct reply *reply) MUST_USE;
 
-/** Whether the request's cursor is inside a listing. */
-bool watch_continues_listing(const struct request *request);
-/** Any thread: make the look-ups for the next page of that listing. */
-void watch_warm(struct replica *replica, struct store_txn *txn, const struct request *request);
+/** Whether the request's cursor is inside a listing. If so, `cursor` is set, and borrows from the request. */
+bool watch_continues_listing(const struct request *request, struct watch_cursor *cursor);
 
 #endif

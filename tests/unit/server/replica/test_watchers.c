@@ -160,6 +160,19 @@ static void with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listin
     }
 }
 
+static void a_listing_that_has_not_begun_is_not_overrun(void **state)
+{
+    (void)state;
+    put(&genesis[0], "a", 1);
+    index_state = INDEX_COLD;
+    struct watch watch = watch_of("a", 1);
+    assert_string_equal(ask(&watch), "");
+    put(&genesis[0], "a", 2);
+    for (uint64_t z = 1; z <= 2 * (uint64_t)RING_COUNT; z++)
+        put(&genesis[0], "b", z);
+    assert_string_equal(ask(&watch), "final0 list0* a=2 listed0*");
+}
+
 static void a_watch_begins_with_the_matching_keys_of_each_shard(void **state)
 {
     (void)state;
@@ -435,6 +448,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tests[] = {
         TEST(with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listing),
+        TEST(a_listing_that_has_not_begun_is_not_overrun),
         TEST(a_watch_begins_with_the_matching_keys_of_each_shard),
         TEST(a_listing_tells_which_tombstones_are_confirmed),
         TEST(a_write_behind_the_position_of_a_listing_is_reported),
