@@ -48,7 +48,7 @@ enum message_kind {
     /* Only in decided configurations. */
     MESSAGE_CLAIM = 18, /* promise to refuse smaller tags; the reply is that of a GET_DATA without a fragment */
     /* Only on sealed connections. */
-    MESSAGE_SETTLE = 19, /* do the helping steps that the sender's role forbids */
+    MESSAGE_SETTLE = 19, /* do a step that the sender's role forbids, or a read that it is too slow for */
     MESSAGE_ALLOW = 20,  /* read the allow-list, and merge the payload into it, if there is one */
     /* Upkeep and recovery. */
     MESSAGE_SCRUB = 21,         /* begin to check and repair the host's fragments now */
@@ -255,6 +255,12 @@ struct settle {
     struct tag tag;        /* TAG, VALUE: what the sender has found, as applications see it, */
     uint32_t value_bytes;  /* and its size */
 };
+
+/** An overrun read has found nothing. It names TAG_ABOVE_ALL, so the worker replies with its own result. */
+static inline bool settle_has_no_tag(const struct settle *settle)
+{
+    return tag_equal(settle->tag, TAG_ABOVE_ALL);
+}
 
 /** The payload is empty, or an encoded list of changes (core/cluster/allow.h). */
 struct allow {

@@ -273,8 +273,8 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     for (unsigned i = 0; i < ask->config->member_count; i++)
         ask->members[i] = (struct ask_member){.retry_ns = UINT64_MAX};
     ask->round_count = 1;
-    ask->bent_round_count = ask->same_round_count = 0;
-    ask->was_overrun = false;
+    ask->bent_round_count = ask->same_round_count = ask->overrun_count = 0;
+    ask->was_overrun = ask->has_new_trim = false;
     ask->hedge_count = 0;
     ask->retransmit_count = 0;
     ask->ceiling_z = 0;

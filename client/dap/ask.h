@@ -213,6 +213,8 @@ struct ask {
     uint32_t round_count;
     uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */
     bool was_overrun;          /* GET_DATA: in an earlier round, writers were faster than the fetches */
+    bool has_new_trim;         /* GET_DATA: in this round, a member has dropped entries since its last reply */
+    uint32_t overrun_count;    /* GET_DATA: rounds that have ended without a result, and with such a member */
     uint32_t same_round_count; /* GET_DATA: whole rounds since a member's list has last changed */
     uint32_t hedge_count;
     uint32_t retransmit_count;
@@ -233,7 +235,7 @@ struct ask {
     uint64_t quorum_ns;   /* when the first q had answered; also PUT_DATA; 0: not yet */
     uint64_t decoded_ns;  /* when the value was decoded; 0: not yet */
     uint64_t late_ns;     /* `quorum_ns` of the first round that waited for late fragments; 0: none yet */
-    uint64_t again_ns;    /* when to ask all again; UINT64_MAX: not planned */
+    uint64_t again_ns;    /* when to ask all again, or to give up a SETTLE; UINT64_MAX: not planned */
     unsigned candidate_count;
     unsigned candidate_room;
     struct candidate *candidates; /* ascending by tag; kept for reuse */
@@ -357,9 +359,9 @@ enum areg_error ask_begin_move(struct ask *ask, const struct ask_options *option
                                struct voters adopters, uint64_t now_ns) MUST_USE;
 enum areg_error ask_begin_list_keys(struct ask *ask, const struct ask_options *options,
                                     const struct list_keys *list_keys, uint64_t now_ns) MUST_USE;
-/** Done with the first valid reply of any member. */
+/** Done with the first valid reply of any member. Fails with AREG_EUNAVAIL at `end_ns`; UINT64_MAX: never. */
 enum areg_error ask_begin_settle(struct ask *ask, const struct ask_options *options, const struct settle *settle,
-                                 uint64_t now_ns) MUST_USE;
+                                 uint64_t now_ns, uint64_t end_ns) MUST_USE;
 /** An ask with a table of its own; `question` is borrowed. For config.c and settle.c. */
 enum areg_error ask_begin_question(struct ask *ask, const struct ask_options *options, const struct dap_ask *table,
                                    enum ask_kind kind, struct config_question *question, uint64_t now_ns) MUST_USE;

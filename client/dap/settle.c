@@ -8,6 +8,8 @@
 
 /* A worker needs several rounds and a commit, and may move the value twice. */
 enum { SETTLE_ROUND_COUNT = 8 };
+/* An overrun read is short of time. A worker is much faster than its sender, unless it is overrun, too. */
+enum { OVERRUN_ROUND_COUNT = 2 };
 
 static struct voters unasked(const struct ask *ask)
 {
@@ -23,7 +25,8 @@ static uint64_t patience_ns_of(const struct ask *ask)
 {
     const unsigned asked_count = ask->config->member_count - voters_count(unasked(ask));
     const unsigned more_count = asked_count > 0 ? asked_count - 1 : 0;
-    const uint64_t usual_ns = SETTLE_ROUND_COUNT * ask->hedge_ns + ask->settle.value_bytes * ask->hedge_kib_ns / 512;
+    const unsigned round_count = settle_has_no_tag(&ask->settle) ? OVERRUN_ROUND_COUNT : SETTLE_ROUND_COUNT;
+    const uint64_t usual_ns = round_count * ask->hedge_ns + ask->settle.value_bytes * ask->hedge_kib_ns / 512;
     const struct backoff backoff = {.first_ns = usual_ns, .max_ns = 16 * usual_ns};
     return ask_limit_patience_ns(ask, backoff_ns(backoff, more_count));
 }
@@ -34,6 +37,11 @@ static enum areg_error settle_decide(struct ask *ask, uint64_t now_ns)
         ask_finish(ask);
         return AREG_OK;
     }
+    if (now_ns >= ask->again_ns && !ask->delivering.bits) {
+        ask_fail(ask, AREG_EUNAVAIL);
+        return AREG_OK;
+    }
+    ask_wake_at(ask, now_ns < ask->again_ns ? ask->again_ns : now_ns + ask->hedge_ns);
     const struct voters left = unasked(ask);
     if (left.bits == 0)
         return AREG_OK;
@@ -65,6 +73,7 @@ static enum areg_error settle_reply(struct ask *ask, uint64_t now_ns, unsigned m
     const enum settle_goal goal = ask->settle.goal;
     const bool has_value = goal == SETTLE_VALUE && reply->settle.result == SETTLED_OTHER;
     if ((goal == SETTLE_SUCCESSOR && reply->settle.result > SETTLED_SAME) || reply->settle.tag.z >= TAG_Z_MAX ||
+        (settle_has_no_tag(&ask->settle) && reply->settle.result == SETTLED_SAME) ||
         reply->payload.bytes != (has_value ? reply->settle.value_bytes : 0))
         return AREG_OK;
     ask->settled = reply->settle;
@@ -89,8 +98,11 @@ static const struct dap_ask settle_ask = {
 };
 
 enum areg_error ask_begin_settle(struct ask *ask, const struct ask_options *options, const struct settle *settle,
-                                 uint64_t now_ns)
+                                 uint64_t now_ns, uint64_t end_ns)
 {
     ask->settle = *settle;
-    return ask_begin_question(ask, options, &settle_ask, ASK_SETTLE, NULL, now_ns);
+    const enum areg_error error = ask_begin_question(ask, options, &settle_ask, ASK_SETTLE, NULL, now_ns);
+    ask->again_ns = end_ns;
+    ask_wake_at(ask, end_ns);
+    return error;
 }

@@ -196,6 +196,7 @@ static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, co
         note_promise(ask, data->promised);
     if (member->wanted.want == WANT_TAG)
         note_absence(ask, member_index, member->wanted.tag, data);
+    ask->has_new_trim |= member->list_sum != 0 && tag_compare(data->trimmed, member->trimmed) > 0;
     list_count_data(ask, member_index, data);
     return AREG_OK;
 }
@@ -396,7 +397,10 @@ static void begin_again(struct ask *ask)
 {
     unsigned kept_count = 0;
     list_count_round(ask);
-    ask->was_overrun |= is_overrun(ask);
+    ask->overrun_count += ask->has_new_trim;
+    ask->has_new_trim = false;
+    /* Lists that are read at different times may have no entry in common. Then no fetch is begun, and none is lost. */
+    ask->was_overrun |= is_overrun(ask) || ask->overrun_count >= 2;
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)

@@ -277,6 +277,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->is_of_transaction = operation->sees_intents || access->is_stored;
     operation->outcome.is_of_object = op->is_of_object;
     operation->takes_any_pool = op->takes_any_pool;
+    operation->is_for_settle = op->is_for_settle;
     operation->timer_tag =
         access->is_expiry || (access->sees_intents && !operation_is_write(operation)) ? access->tag_floor : TAG_ZERO;
     key_holds_submit(operation, op, now_ns);

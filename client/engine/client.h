@@ -236,6 +236,7 @@ struct client_op {
     bool
         is_of_object; /* LIST: with summaries, and with marks on the keys that need a read (core/register/key_page.h) */
     bool takes_any_pool; /* FIND_POOL */
+    bool is_for_settle;  /* GET, STAT: it serves a SETTLE, so it sends none: two workers could wait for each other */
     void *context;       /* the driver's own; comes back with the outcome */
     /*
      * GET, PUT: the value's size, if the driver may give the operation to another engine; else 0. It is then not in the

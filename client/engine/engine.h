@@ -114,6 +114,8 @@ static inline bool view_is_of_file(const struct view *view)
     return view->config.index == 0 && shard_is_genesis(view->config.shard);
 }
 
+/* For a near client, another round is cheaper than a hold or a SETTLE. So an overrun read goes on for this long. */
+#define OVERRUN_NS_MIN UINT64_C(50000000)
 /* After this time, a waiting operation asks whether its configuration is still in use; then every HINT_NS_AGAIN. */
 #define HINT_NS_FIRST UINT64_C(100000000)
 /* How long an operation whose members refuse it waits for a HINT: two requests, and their replies. */
@@ -180,7 +182,7 @@ struct pool_search {
  * An operation repeats each phase (getting, putting, listing) in one configuration after the other, from the current
  * one, which was finalized last, to the newest. If only few members have shown the next configuration, the operation
  * first writes it to more of them (LINKING): later operations must find it, too (S9). Readers and writers are
- * SETTLING instead of LINKING, and readers also instead of PUTTING.
+ * SETTLING instead of LINKING, and readers also instead of PUTTING. So is any read that writers overrun.
  */
 enum operation_state {
     OP_FREE,
@@ -240,6 +242,7 @@ struct operation {
     enum pool_kind least_pool;
     bool is_of_transaction;
     bool takes_any_pool;
+    bool is_for_settle;
     bool sees_intents;    /* it does not wait for them */
     struct tag timer_tag; /* of the host's entry whose timer is due; zero: none */
     bool has_shard;       /* otherwise its key has yet to choose it */
@@ -671,6 +674,8 @@ void operation_release(struct operation *operation);
 void settle_successor(struct client *client, struct operation *operation, uint64_t now_ns);
 /** In place of a write-back: have the carried value completed. `tag` is what the application would see. */
 void settle_read(struct client *client, struct operation *operation, struct tag tag, uint64_t now_ns);
+/** If writers have overrun the present get-data for long enough, leave the read to a worker, and return true. */
+bool settle_overrun(struct client *client, struct operation *operation, uint64_t now_ns);
 /** End the read with the result of its ask, which is not SETTLED_NOTHING. */
 void settle_end_read(struct client *client, struct operation *operation);
 

@@ -10,8 +10,6 @@
 enum { WAITER_ID = 2 };
 /* A read for a renewal or a release waits for this share of its own hold, which is about one try. */
 enum { PASSING_WAIT_SHARE = 4 };
-/* For a near client, another round is cheaper than a hold. So an overrun look asks for one only after this time. */
-enum { OVERRUN_NS_MIN = 50 * MS };
 
 /** A key on which a call may have a hold. */
 struct asked_hold {

@@ -9,6 +9,7 @@
 #include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/base/check.h"
+#include "core/cluster/floor.h"
 #include "core/cluster/switch_command.h"
 #include "core/plant.h"
 
@@ -532,11 +533,38 @@ static void proceed_deciding(struct client *client, struct operation *operation,
         decide_proceed(client, operation, now_ns);
 }
 
+/* Whether a worker has found a complete tag that refutes the base. After a switch, a floor tag may match any base. */
+static bool is_settled_stale(const struct operation *operation)
+{
+    const struct tag found = operation->ask.settled.tag;
+    return !tag_equal(found, operation->write.expected_tag) && !tag_is_floor(found);
+}
+
+/* A worker has read the register in place of an overrun get-data, or has failed to. */
+static void after_overrun(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct ask *ask = &operation->ask;
+    const bool has_result = ask->state == ASK_DONE && ask->settled.result != SETTLED_NOTHING;
+    if (has_result && !operation_is_write(operation)) {
+        settle_end_read(client, operation);
+    } else if (has_result && is_settled_stale(operation)) {
+        operation->outcome.tag = ask->settled.tag;
+        operation_end(client, operation, AREG_ESTALE);
+    } else if (operation->resumed == OP_DECIDING) {
+        phase_jump(client, operation, operation->view, now_ns);
+    } else {
+        operation_close_ask(client, operation);
+        start_over(client, operation, OP_GETTING_DATA, now_ns);
+    }
+}
+
 static void proceed_settling(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
     if (ask->state == ASK_WAITING) {
         operation_settle(client, operation);
+    } else if (settle_has_no_tag(&ask->settle)) {
+        after_overrun(client, operation, now_ns);
     } else if (ask->state == ASK_FAILED) {
         operation_give_up(client, operation, ask->error);
     } else if (ask->settled.result == SETTLED_NOTHING) {
@@ -560,7 +588,7 @@ void phase_proceed(struct client *client, struct operation *operation, uint64_t 
             end_reading(client, operation, now_ns);
         return;
     }
-    if (jump_if_retired(client, operation, now_ns))
+    if (jump_if_retired(client, operation, now_ns) || settle_overrun(client, operation, now_ns))
         return;
     if (operation->state == OP_DECIDING) {
         proceed_deciding(client, operation, now_ns);

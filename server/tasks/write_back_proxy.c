@@ -1,7 +1,7 @@
 /*
  * The task that serves SETTLE: it takes the helping steps that the roles of readers and writers forbid
- * (docs/internals/protocol.md, "Limited roles"). It stores only what it has read from hosts, never anything from a
- * request.
+ * (docs/internals/protocol.md, "Limited roles"), and reads for clients that are overrun. It stores only what it has
+ * read from hosts, never anything from a request.
  */
 #include "core/base/check.h"
 #include "core/plant.h"
@@ -109,6 +109,7 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
     struct client_op op = {.kind = first->key.bytes > 0 ? CLIENT_STAT : CLIENT_RECONFIGURE,
                            .key = first->key,
                            .is_in_shard = true,
+                           .is_for_settle = true,
                            .shard = first->shard,
                            .deadline_ns = UINT64_MAX,
                            .context = &proxy->task,

@@ -315,8 +315,14 @@ bool access_intercept(struct sim *sim, const struct sim_caller *from, const stru
     enum denial denial = guard_judge(grant, map, request);
     if (denial == DENIAL_NONE && request->kind != MESSAGE_SETTLE)
         return false;
-    if (denial == DENIAL_NONE && pass_to_tasks(sim, from, request) == AREG_OK)
+    const bool has_worker = agent_of_host(sim, from->host_index) != PROCESS_NONE;
+    if (denial == DENIAL_NONE && has_worker && pass_to_tasks(sim, from, request) == AREG_OK)
         return true;
+    if (denial == DENIAL_NONE && !has_worker) {
+        const struct reply nothing = {.kind = request->kind, .op = request->op, .phase = request->phase};
+        connection_answer(sim, from, &nothing);
+        return true;
+    }
     if (denial == DENIAL_PREFIX && guard_awaits_map(grant, map, request))
         denial = DENIAL_NONE; /* The host cannot judge the request yet, and replies BUSY. */
     if (denial != DENIAL_NONE) {

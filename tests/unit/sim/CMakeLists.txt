@@ -2,7 +2,7 @@
 areg_unit_tests(LIBRARIES areg_sim)
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
         deadlines decisions expiry repair maps growth watching transactions listings emptied ceilings turns orders
-        handoffs redundancy rebuild instants autopilot fates tolerance settings slow_hosts machines)
+        handoffs redundancy rebuild instants autopilot fates tolerance settings slow_hosts machines overruns)
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)

@@ -290,17 +290,19 @@ static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(vo
 static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **state)
 {
     (void)state;
-    const char *const codes[] = {"rs:5,3", "repl:3"};
-    for (unsigned i = 0; i < 2; i++) {
+    const char *const codes[] = {"rs:5,3", "repl:3", "ec:3+2"};
+    for (unsigned i = 0; i < 6; i++) {
+        const unsigned skew = i % 2 * 25; /* in round trips of the writer, from host to host */
         struct calm calm;
-        calm_init(&calm, &(struct calm_options){.code = codes[i],
+        calm_init(&calm, &(struct calm_options){.code = codes[i / 2],
                                                 .pool = SIM_POOL_PLAIN,
                                                 .client_count = 2,
+                                                .has_repairs = skew > 0, /* so that the hosts have workers */
                                                 .delay_min_ns = 97 * US,
                                                 .delay_max_ns = 103 * US});
         calm.sim->weather.reorders = false;
         for (uint32_t host = 0; host < calm.sim->host_count; host++)
-            link_of(calm.sim, SLOW, host)->slowness = 16 * 100;
+            link_of(calm.sim, SLOW, host)->slowness = 16 * (100 + host * skew);
         for (unsigned count = 0; count < 10; count++) {
             calm_do(&calm, 1, CLIENT_PUT, 0, 8);
             const uint32_t get = calm_begin(&calm, SLOW, CLIENT_GET, 0, 0);
