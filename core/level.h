@@ -12,6 +12,7 @@
 enum feature {
     FEATURE_GROWS_MAP = 1 << 0,  /* it lets the map's shard grow, until that tolerates as many failures as every pool */
     FEATURE_JOINS_LATE = 1 << 1, /* it joins a configuration that was made while it was down */
+    FEATURE_DENIES_HOLDS = 1 << 2, /* it knows keys without holds, and does not take their mark for a prefix */
 };
 
 struct level_row {
@@ -32,7 +33,7 @@ static inline struct level_row level_row(uint32_t level)
 {
     static const struct level_row rows[LEVEL_OWN + 1] = {
         [0] = {LEVEL_FIRST_RELEASE, 0},
-        [1] = {"0.4.0", FEATURE_GROWS_MAP | FEATURE_JOINS_LATE},
+        [1] = {"0.4.0", FEATURE_GROWS_MAP | FEATURE_JOINS_LATE | FEATURE_DENIES_HOLDS},
     };
     return rows[level < LEVEL_OWN ? level : LEVEL_OWN];
 }

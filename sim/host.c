@@ -4,6 +4,7 @@
  */
 #include "sim/inside.h"
 
+#include "core/cluster/grant_limits.h"
 #include "server/replica/note.h"
 #include "sim/reads.h"
 #include "sim/subjects/watch_hosts.h"
@@ -176,8 +177,11 @@ static void drop_jobs(struct sim_host *host)
 
 static bool answer_held(struct sim *sim, const struct request *request, const struct sim_caller *to)
 {
-    if (!replica_is_held(sim->hosts[to->host_index].replica, host_now(sim, to->host_index), request))
+    const struct grant *grant = &sim->clients[to->client_index].access.grant;
+    if (!replica_is_held(sim->hosts[to->host_index].replica, host_now(sim, to->host_index), grant, request))
         return false;
+    if (request->kind == MESSAGE_GET_DATA && grant_limits(grant).has_no_holds)
+        broken(sim, "access", "the read of a key without holds waits for one");
     const struct reply reply = reply_for(request, REPLY_HELD);
     connection_answer(sim, to, &reply);
     return true;

@@ -74,6 +74,13 @@ static enum areg_error read_limits(const config_setting_t *peer, struct grant *g
     if (setting && !role_is_limited(grant->role))
         return conf_blame(setting, why, "only the roles \"read\" and \"write\" can have a \"%s\"",
                           config_setting_name(setting));
+    bool has_holds = true;
+    if (conf_get_switch(peer, "holds", &has_holds, why))
+        return AREG_EINVAL;
+    limits.has_no_holds = !has_holds;
+    if (limits.has_no_holds && !role_is_limited(grant->role))
+        return conf_blame(config_setting_get_member(peer, "holds"), why,
+                          "only the roles \"read\" and \"write\" can be denied holds");
     if (read_texts(peer, "prefix", limits.prefixes, &limits.prefix_count, why) ||
         read_texts(peer, "pool", limits.pools, &limits.pool_count, why))
         return AREG_EINVAL;
@@ -85,7 +92,7 @@ static enum areg_error read_limits(const config_setting_t *peer, struct grant *g
 static enum areg_error read_peer(const config_setting_t *peers, unsigned index, struct allow_record *records,
                                  char why[CONF_WHY_BYTES])
 {
-    static const char *const names[] = {"name", "key", "role", "prefix", "pool", NULL};
+    static const char *const names[] = {"name", "key", "role", "prefix", "pool", "holds", NULL};
     const config_setting_t *peer = config_setting_get_elem(peers, index);
     struct allow_record *record = &records[index];
     if (conf_check_names(peer, names, why) || read_identity(peer, record, why) || read_role(peer, record, why))
@@ -191,7 +198,7 @@ static void print_peer(FILE *to, const struct allow_record *record)
     const struct grant_limits limits = grant_limits(grant);
     print_setting(to, "pool", limits.pools, limits.pool_count);
     print_setting(to, "prefix", limits.prefixes, limits.prefix_count);
-    fputs(" }", to);
+    fputs(limits.has_no_holds ? " holds = false; }" : " }", to);
 }
 
 bool allow_file_print(FILE *to, const struct allow_list *list)

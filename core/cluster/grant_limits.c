@@ -7,6 +7,7 @@
 
 static const char pool_mark[] = "\377pool:";
 static const char key_mark[] = "\377key:";
+static const char no_holds_mark[] = "\377no-holds";
 
 /* NULL: the text does not begin with the mark. */
 static const char *behind(const char *text, const char *mark)
@@ -20,10 +21,13 @@ struct grant_limits grant_limits(const struct grant *grant)
     for (unsigned i = 0; i < grant->prefix_count; i++) {
         const char *pool = behind(grant->prefixes[i], pool_mark);
         const char *marked = limits.pool_count > 0 ? behind(grant->prefixes[i], key_mark) : NULL;
+        const char *prefix = marked ? marked : grant->prefixes[i];
         if (pool && name_is_valid(pool, POOL_NAME_BYTES_MAX))
             limits.pools[limits.pool_count++] = pool;
+        else if (strcmp(prefix, no_holds_mark) == 0)
+            limits.has_no_holds = true;
         else
-            limits.prefixes[limits.prefix_count++] = marked ? marked : grant->prefixes[i];
+            limits.prefixes[limits.prefix_count++] = prefix;
     }
     return limits;
 }
@@ -40,12 +44,16 @@ const char *grant_set(struct grant *grant, const struct grant_limits *limits)
     grant->prefix_count = 0;
     if (limits->pool_count + limits->prefix_count > GRANT_PREFIX_COUNT_MAX)
         return "a key can have at most 8 pools and prefixes together";
+    if (limits->has_no_holds && limits->pool_count + limits->prefix_count == GRANT_PREFIX_COUNT_MAX)
+        return "a key without holds can have at most 7 pools and prefixes together";
     for (unsigned i = 0; i < limits->pool_count; i++)
         if (!name_is_valid(limits->pools[i], POOL_NAME_BYTES_MAX) || !add(grant, pool_mark, limits->pools[i]))
             return "the name of a pool must have 1 to 32 letters, digits, '-', '_' and '.'";
     for (unsigned i = 0; i < limits->prefix_count; i++)
         if (!add(grant, limits->pool_count > 0 ? key_mark : "", limits->prefixes[i]))
             return "with pools, a prefix can have at most 123 bytes";
+    if (limits->has_no_holds) /* as 0.3.0 stores a prefix, so that its commands leave the grant as it is */
+        add(grant, limits->pool_count > 0 ? key_mark : "", no_holds_mark);
     if (grant_limits(grant).pool_count != limits->pool_count)
         return "a prefix cannot begin with the byte 255 and \"pool:\", which is how pools are stored";
     return NULL;

@@ -347,7 +347,7 @@ static void take_request(struct service *service, const struct sender *from, con
         answer_fenced(service, from->peer, request);
     else if (!service->is_confirmed && !(row.traits & TRAIT_EARLY))
         answer_busy(service, from->peer, request);
-    else if (replica_is_held(service->host->replica, service->now_ns, request))
+    else if (replica_is_held(service->host->replica, service->now_ns, from->grant, request))
         answer_held(service, from->peer, request);
     else if (HANDLERS[request->kind])
         HANDLERS[request->kind](service, from, request);

@@ -65,6 +65,8 @@ enum denial guard_judge(const struct grant *grant, const struct map *map, const 
     if (grant->prefix_count == 0 || request->shard == MAP_SHARD || !concerns_registers(request))
         return DENIAL_NONE;
     const struct grant_limits limits = grant_limits(grant);
+    if (!grant_limits_registers(&limits))
+        return DENIAL_NONE;
     if (request->kind == MESSAGE_WATCH)
         return covers_watch(&limits, map, request) ? DENIAL_NONE : DENIAL_PREFIX;
     const struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;

@@ -2,13 +2,12 @@
 
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
-#include "core/cluster/map.h"
 #include "core/register/key.h"
 
 #include <stdlib.h>
 
-/* A key has one of a few places. If other keys use them all, its reads pass without a hold. */
-enum { PLACE_COUNT = 4096, PROBE_COUNT = 16 };
+/* A key has one of the places of its bucket. If it gets none, its reads pass without a hold. */
+enum { PLACE_COUNT = 4096, BUCKET_PLACE_COUNT = 16 };
 
 /* A call that waits keeps its place for the time of its hold, and for the pause before its next request. */
 #define PAUSE_NS_MAX (20 * MS)
@@ -26,6 +25,7 @@ struct asker {
 struct held_key {
     struct slice key; /* counted */
     uint32_t shard;
+    uint32_t pool_first; /* the first shard of its pool */
     struct asker holder;
     struct asker next;  /* of the calls that wait, the one with the highest rank */
     uint64_t w;         /* of the holder's last claim; 0: none */
@@ -38,36 +38,73 @@ void key_holds_fini(struct key_holds *holds)
     for (unsigned i = 0; holds->keys && i < PLACE_COUNT; i++)
         slice_unref(&holds->keys[i].key);
     free(holds->keys);
-    slice_unref(&holds->pause.prefix);
+    for (unsigned i = 0; i < POOL_COUNT_MAX; i++)
+        slice_unref(&holds->pauses[i].prefix);
 }
 
 /* ---------------------------------------------------------------- the pause */
 
-/* Further requests never lengthen a pause. After its end, writers get as much time as it has taken. */
-static void ask_for_pause(struct pause *pause, uint64_t now_ns, const struct request *request)
+/* After its end, writers get as much time as a pause has taken. */
+static bool has_rested(const struct pause *pause, uint64_t now_ns)
 {
-    const struct key_hold *hold = &request->hold;
-    if (hold->id == pause->id && hold->time_ms == 0)
-        pause->end_ns = u64_min(pause->end_ns, now_ns);
-    if (hold->id == pause->id || hold->time_ms == 0 || now_ns < 2 * pause->end_ns - pause->begin_ns)
+    return now_ns >= 2 * pause->end_ns - pause->begin_ns;
+}
+
+/* The pool's last pause, or else a free one. NULL: those of deleted pools have not rested yet. */
+static struct pause *pause_of(struct key_holds *holds, uint64_t now_ns, const struct pool *pool)
+{
+    struct pause *oldest = holds->pauses;
+    for (struct pause *pause = holds->pauses; pause < holds->pauses + POOL_COUNT_MAX; pause++) {
+        if (pause->id && pause->pool_first == pool->shard_first)
+            return pause;
+        oldest = pause->end_ns < oldest->end_ns ? pause : oldest;
+    }
+    return has_rested(oldest, now_ns) ? oldest : NULL;
+}
+
+/* Further requests never lengthen a pause. The shards of a request may reach into several pools. */
+static void ask_for_pause(struct key_holds *holds, uint64_t now_ns, const struct pool *pool,
+                          const struct request *request)
+{
+    const uint64_t first = u64_max(request->shard, pool->shard_first);
+    const uint64_t end =
+        u64_min((uint64_t)request->shard + request->watch.shard_count, (uint64_t)pool->shard_first + pool->shard_count);
+    struct pause *pause = first < end ? pause_of(holds, now_ns, pool) : NULL;
+    if (!pause || request->hold.id == pause->id || !has_rested(pause, now_ns))
         return;
     const struct slice prefix = slice_copy(request->watch.prefix);
     if (prefix.bytes != request->watch.prefix.bytes)
         return;
     slice_unref(&pause->prefix);
-    *pause = (struct pause){.id = hold->id,
-                            .shard_first = request->shard,
-                            .shard_count = request->watch.shard_count,
+    *pause = (struct pause){.id = request->hold.id,
+                            .pool_first = pool->shard_first,
+                            .shard_first = (uint32_t)first,
+                            .shard_count = (uint32_t)(end - first),
                             .prefix = prefix,
                             .begin_ns = now_ns,
-                            .end_ns = now_ns + u64_min(hold->time_ms, PAUSE_MS_MAX) * MS};
+                            .end_ns = now_ns + u64_min(request->hold.time_ms, PAUSE_MS_MAX) * MS};
+    holds->unpaused_ns = u64_max(holds->unpaused_ns, pause->end_ns);
 }
 
-static bool is_paused(const struct pause *pause, uint64_t now_ns, const struct request *request)
+static void take_watch(struct key_holds *holds, uint64_t now_ns, const struct map *map, const struct request *request)
 {
-    return now_ns < pause->end_ns && request->kind == MESSAGE_CLAIM && request->shard != MAP_SHARD &&
-           (!request->hold.passes || request->hold.waits_for_pause) &&
-           request->shard - pause->shard_first < pause->shard_count && key_has_prefix(request->key, pause->prefix);
+    for (unsigned i = 0; map && request->hold.time_ms > 0 && i < map->pool_count; i++)
+        if (map->pools[i].pool.shard_first != MAP_SHARD)
+            ask_for_pause(holds, now_ns, &map->pools[i].pool, request);
+    for (unsigned i = 0; request->hold.time_ms == 0 && i < POOL_COUNT_MAX; i++)
+        if (holds->pauses[i].id == request->hold.id)
+            holds->pauses[i].end_ns = u64_min(holds->pauses[i].end_ns, now_ns);
+}
+
+static bool is_paused(const struct key_holds *holds, uint64_t now_ns, const struct request *request)
+{
+    if (now_ns >= holds->unpaused_ns || request->kind != MESSAGE_CLAIM ||
+        (request->hold.passes && !request->hold.waits_for_pause))
+        return false;
+    for (const struct pause *pause = holds->pauses; pause < holds->pauses + POOL_COUNT_MAX; pause++)
+        if (now_ns < pause->end_ns && request->shard - pause->shard_first < pause->shard_count)
+            return key_has_prefix(request->key, pause->prefix);
+    return false;
 }
 
 /* ---------------------------------------------------------------- the end of a hold */
@@ -92,16 +129,15 @@ static void end_if_over(struct held_key *held, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- the table */
 
-static struct held_key *place_of(const struct key_holds *holds, uint64_t hash, unsigned probe)
+static struct held_key *bucket_of(const struct key_holds *holds, struct slice key)
 {
-    return &holds->keys[(hash / PLACE_COUNT + probe) % PLACE_COUNT];
+    return &holds->keys[key_hash(key) / PLACE_COUNT % (PLACE_COUNT / BUCKET_PLACE_COUNT) * BUCKET_PLACE_COUNT];
 }
 
 static struct held_key *find(const struct key_holds *holds, uint64_t now_ns, const struct request *request)
 {
-    const uint64_t hash = key_hash(request->key);
-    for (unsigned i = 0; holds->keys && i < PROBE_COUNT; i++) {
-        struct held_key *held = place_of(holds, hash, i);
+    struct held_key *bucket = holds->keys ? bucket_of(holds, request->key) : NULL;
+    for (struct held_key *held = bucket; bucket && held < bucket + BUCKET_PLACE_COUNT; held++) {
         if (held->shard == request->shard && slice_equal(held->key, request->key)) {
             end_if_over(held, now_ns);
             return held;
@@ -110,22 +146,44 @@ static struct held_key *find(const struct key_holds *holds, uint64_t now_ns, con
     return NULL;
 }
 
+static unsigned count_places(const struct held_key *bucket, uint32_t pool_first)
+{
+    unsigned count = 0;
+    for (const struct held_key *held = bucket; held < bucket + BUCKET_PLACE_COUNT; held++)
+        count += held->pool_first == pool_first;
+    return count;
+}
+
+/* In a full bucket, a pool takes a place from the pool with the most, unless that would then have fewer. */
+static struct held_key *choose_place(struct held_key *bucket, uint64_t now_ns, uint32_t pool_first)
+{
+    struct held_key *taken = NULL;
+    unsigned most_count = count_places(bucket, pool_first) + 1;
+    for (struct held_key *held = bucket; held < bucket + BUCKET_PLACE_COUNT; held++) {
+        end_if_over(held, now_ns);
+        if (!held->holder.id && !held->next.id && now_ns >= held->free_ns)
+            return held;
+        const unsigned count = count_places(bucket, held->pool_first);
+        taken = count > most_count ? held : taken;
+        most_count = count > most_count ? count : most_count;
+    }
+    return taken;
+}
+
 /* NULL: there is no room. */
-static struct held_key *add(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+static struct held_key *add(struct key_holds *holds, uint64_t now_ns, const struct pool *pool,
+                            const struct request *request)
 {
     if (!holds->keys)
         holds->keys = calloc(PLACE_COUNT, sizeof *holds->keys);
-    const uint64_t hash = key_hash(request->key);
-    for (unsigned i = 0; holds->keys && i < PROBE_COUNT; i++) {
-        struct held_key *held = place_of(holds, hash, i);
-        end_if_over(held, now_ns);
-        if (held->holder.id || held->next.id || now_ns < held->free_ns)
-            continue;
-        slice_unref(&held->key);
-        *held = (struct held_key){.key = slice_copy(request->key), .shard = request->shard};
-        return held->key.owner ? held : NULL;
-    }
-    return NULL;
+    struct held_key *held =
+        holds->keys ? choose_place(bucket_of(holds, request->key), now_ns, pool->shard_first) : NULL;
+    if (!held)
+        return NULL;
+    slice_unref(&held->key);
+    *held =
+        (struct held_key){.key = slice_copy(request->key), .shard = request->shard, .pool_first = pool->shard_first};
+    return held->key.owner ? held : NULL;
 }
 
 /* ---------------------------------------------------------------- requests */
@@ -145,13 +203,13 @@ static bool outranks(const struct asker *asker, const struct asker *other)
     return age_ms != other_ms ? age_ms > other_ms : asker->id > other->id;
 }
 
-static bool ask(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+static bool ask(struct key_holds *holds, uint64_t now_ns, const struct pool *pool, const struct request *request)
 {
     const struct key_hold *hold = &request->hold;
     struct asker asker = {hold->id, hold->age_ms, now_ns, now_ns + u64_min(hold->time_ms, HOLD_MS_MAX) * MS};
     struct held_key *held = find(holds, now_ns, request);
     if (!held)
-        held = add(holds, now_ns, request);
+        held = add(holds, now_ns, pool, request);
     if (!held)
         return true;
     holds->idle_ns = u64_max(holds->idle_ns, asker.end_ns + PAUSE_NS_MAX);
@@ -211,16 +269,19 @@ static void release(struct held_key *held, uint64_t now_ns, uint64_t id)
         held->next.id = 0;
 }
 
-bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct map *map, const struct request *request)
 {
     if (request->kind == MESSAGE_WATCH && request->hold.id)
-        ask_for_pause(&holds->pause, now_ns, request);
-    if (is_paused(&holds->pause, now_ns, request))
+        take_watch(holds, now_ns, map, request);
+    if (is_paused(holds, now_ns, request))
         return false;
     const bool is_about_hold = request->kind == MESSAGE_GET_DATA && request->hold.id != 0;
-    /* Every key may read the map, and must not delay the admins by that. */
-    if (is_about_hold && request->hold.time_ms > 0)
-        return request->shard == MAP_SHARD || ask(holds, now_ns, request);
+    if (is_about_hold && request->hold.time_ms > 0) {
+        /* Every key may read the map, and must not delay the admins by that. */
+        const struct map_pool *pool =
+            map && request->shard != MAP_SHARD ? map_pool_of_shard(map, request->shard) : NULL;
+        return !pool || ask(holds, now_ns, &pool->pool, request);
+    }
     if (now_ns >= holds->idle_ns ||
         !(is_about_hold || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA))
         return true;

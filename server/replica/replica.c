@@ -1,5 +1,6 @@
 #include "server/replica/replica.h"
 
+#include "core/cluster/grant_limits.h"
 #include "core/plant.h"
 #include "server/dap/claim.h"
 #include "server/dap/config.h"
@@ -259,9 +260,15 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
     return error;
 }
 
-bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request)
+bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct grant *sender,
+                     const struct request *request)
 {
-    return !key_holds_admit(&replica->holds, now_ns, request);
+    if (request->hold.time_ms == 0 || grant_limits(sender).has_no_holds)
+        return !key_holds_admit(&replica->holds, now_ns, NULL, request);
+    memberships_enter(&replica->memberships);
+    const bool is_admitted = key_holds_admit(&replica->holds, now_ns, atomic_load(&replica->map.stored), request);
+    memberships_leave(&replica->memberships);
+    return !is_admitted;
 }
 
 /* ---------------------------------------------------------------- mutating */

@@ -75,7 +75,8 @@ bool replica_reads_registers(const struct request *request);
 void replica_warm(const struct replica *replica, struct store *store, const struct request *request);
 
 /** The reading thread shows each permitted request to this first. True: answer it with REPLY_HELD, and drop it. */
-bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request);
+bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct grant *sender,
+                     const struct request *request);
 /**
  * The reading thread: try to answer a CLAIM from a read transaction, and from memory. False: the writer must answer it.
  * The reply's slices are lent until the transaction ends.

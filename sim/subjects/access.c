@@ -18,7 +18,7 @@ enum { FORBIDDEN_PERMYRIAD = 500, FORGE_PERMYRIAD = 500, MISLEAD_PERMYRIAD = 100
 
 /* ---------------------------------------------------------------- grants */
 
-static struct grant draw_grant(struct sim *sim)
+static struct grant draw_grant(struct sim *sim, uint32_t client_index)
 {
     static const enum role roles[] = {ROLE_READ, ROLE_READ, ROLE_READ, ROLE_WRITE, ROLE_WRITE, ROLE_ADMIN};
     struct grant grant = {.role = roles[random_below(&sim->random, sizeof roles / sizeof roles[0])]};
@@ -37,6 +37,7 @@ static struct grant draw_grant(struct sim *sim)
     if (sim->options.objects && limits.prefix_count + limits.pool_count > 0)
         limits = (struct grant_limits){
             .prefix_count = limits.prefix_count > 0, .prefixes = {"a"}, .pool_count = 1, .pools = {OBJECT_POOL_NAME}};
+    limits.has_no_holds = (sim->options.seed + client_index) % 4 == 0;
     CHECK(grant_set(&grant, &limits) == NULL);
     return grant;
 }
@@ -48,8 +49,14 @@ void access_init(struct sim *sim)
         if (process_role(sim, i) != ROLE_CLIENT)
             grant->role = process_role(sim, i) == ROLE_AGENT ? ROLE_HOST : ROLE_ADMIN;
         else
-            *grant = i == 0 ? (struct grant){.role = ROLE_WRITE} : draw_grant(sim);
+            *grant = i == 0 ? (struct grant){.role = ROLE_WRITE} : draw_grant(sim, i);
     }
+}
+
+bool access_is_limited(const struct sim *sim, uint32_t client_index)
+{
+    const struct grant_limits limits = grant_limits(&sim->clients[client_index].access.grant);
+    return grant_limits_registers(&limits);
 }
 
 static bool allows_pool(const struct sim *sim, const struct grant_limits *limits, uint32_t shard)

@@ -42,6 +42,8 @@ void access_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, str
 /** The host whose address a reply from `host_index` seems to come from; UINT32_MAX: its connection is gone. */
 uint32_t access_sender(const struct sim *sim, uint32_t client_index, uint32_t host_index, struct reply *reply);
 
+/** Whether the client's key is limited to some pools or prefixes. */
+bool access_is_limited(const struct sim *sim, uint32_t client_index);
 /** Deny a request, or pass a SETTLE to the tasks. False: the request is for the replica. */
 bool access_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request);
 /** Send a task's reply to a SETTLE. */

@@ -431,7 +431,7 @@ bool calls_try_next(struct sim *sim, uint32_t client_index)
 {
     if (sim->objects)
         return begin_call(sim, client_index, 0, false);
-    const bool may_use_all = are_decided(sim) && sim->clients[client_index].access.grant.prefix_count == 0;
+    const bool may_use_all = are_decided(sim) && !access_is_limited(sim, client_index);
     if ((!may_use_all && !sim->txns) || call_of(sim, client_index) || random_below(&sim->random, 4) == 0)
         return false;
     return begin_call(sim, client_index, may_use_all ? (unsigned)random_below(&sim->random, sim->calls->used_count) : 0,

@@ -142,7 +142,7 @@ uint64_t expiry_wake_ns(const struct sim *sim, uint32_t client_index)
     const struct sim_expiry *expiry = sim->expiry;
     const bool may_begin = expiry && sim->is_submitting && process_role(sim, client_index) == ROLE_CLIENT &&
                            !expiry->running[client_index] && expiry->op_count < expiry->op_count_max &&
-                           sim->clients[client_index].access.grant.prefix_count == 0;
+                           !access_is_limited(sim, client_index);
     return may_begin ? u64_max(expiry->next_ns[client_index], process_now(sim, client_index)) : UINT64_MAX;
 }
 

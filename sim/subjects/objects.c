@@ -288,7 +288,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
 {
     struct objects *objects = call->state;
     struct work *work = work_of(call);
-    const bool is_limited = sim->clients[call->client_index].access.grant.prefix_count > 0;
+    const bool is_limited = access_is_limited(sim, call->client_index);
     const uint64_t name_count = u64_min(objects->name_count, is_limited ? LIMITED_NAME_COUNT : NAME_COUNT);
     const struct upload *upload = &objects->uploads[objects->uploads[1].name && one_in(sim, 4)];
     enum areg_call_kind kind = call->is_final ? objects->final.kind : draw_kind(sim, objects, reads_only);

@@ -24,6 +24,8 @@ struct allow_flags {
     struct flag_texts pools;
     const char *file;
     bool takes_all;
+    bool gives_holds;
+    bool denies_holds;
     bool is_forced;
     bool exports;
 };
@@ -92,7 +94,12 @@ static enum exit_code parse_grant(const struct call *call, const struct allow_fl
     }
     if (flags->prefixes.count + flags->pools.count > 0 && grant->role > ROLE_WRITE)
         return call_fail_usage(call, "only the roles read and write can have a --prefix or --pool");
-    struct grant_limits limits = {.pool_count = flags->pools.count, .prefix_count = flags->prefixes.count};
+    if (flags->denies_holds && grant->role > ROLE_WRITE)
+        return call_fail_usage(call, "only the roles read and write can be denied holds");
+    if (flags->denies_holds && flags->gives_holds)
+        return call_fail_usage(call, "give either --holds or --no-holds");
+    struct grant_limits limits = {
+        .pool_count = flags->pools.count, .prefix_count = flags->prefixes.count, .has_no_holds = flags->denies_holds};
     for (unsigned i = 0; i < flags->pools.count; i++)
         limits.pools[i] = flags->pools.at[i];
     for (unsigned i = 0; i < flags->prefixes.count; i++) {
@@ -111,7 +118,7 @@ static enum exit_code parse_add(const struct call *call, const struct allow_flag
     if (call->word_count != 3 || (flags->takes_all && flags->prefixes.count > 0) || flags->exports)
         return call_fail_usage(call,
                                "usage: areg-reconfig allow add NAME KEY [--role ROLE] [--prefix PREFIX... | --all] "
-                               "[--pool POOL...]");
+                               "[--pool POOL...] [--holds | --no-holds]");
     if (!name_is_valid(call->words[1], HOST_ID_BYTES_MAX))
         return call_fail_usage(call,
                                "NAME comes before KEY; it must have 1 to %d letters, digits, '-', '_' and '.', and "
@@ -121,6 +128,7 @@ static enum exit_code parse_add(const struct call *call, const struct allow_flag
     edit->keeps_role = !flags->role;
     edit->keeps_prefixes = flags->prefixes.count == 0 && !flags->takes_all;
     edit->keeps_pools = flags->pools.count == 0 && !flags->takes_all;
+    edit->keeps_holds = !flags->gives_holds && !flags->denies_holds;
     snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
     const enum exit_code code = parse_grant(call, flags, &edit->record.grant);
     return code ? code : parse_key(call, call->words[2], &edit->record.key);
@@ -173,6 +181,7 @@ static void print_record_json(struct json_writer *json, const struct allow_recor
             json_string(json, NULL, limits.pools[i]);
         json_end_array(json);
     }
+    json_bool(json, "holds", !limits.has_no_holds);
     json_end_object(json);
 }
 
@@ -203,6 +212,8 @@ static void fill_row(const struct allow_record *record, struct peer_row *row)
     if (to) {
         const struct grant_limits limits = grant_limits(&record->grant);
         grant_print_limits(to, &limits);
+        if (limits.has_no_holds)
+            fputs(grant_limits_registers(&limits) ? ", no holds" : "all registers, no holds", to);
         fclose(to);
     }
 }
@@ -332,6 +343,8 @@ static enum exit_code parse_action(const struct call *call, const struct allow_f
         return parse_add(call, flags, edit);
     if (flags->pools.count > 0)
         return call_fail_usage(call, "the allow-list belongs to the whole cluster; leave out --pool");
+    if (flags->gives_holds || flags->denies_holds)
+        return call_fail_usage(call, "--holds and --no-holds belong to allow add");
     if (strcmp(action, "del") == 0)
         return parse_del(call, flags, edit);
     if (strcmp(action, "list") != 0) {
@@ -355,6 +368,9 @@ static enum exit_code run_allow(struct call *call)
         {"pool", 0, FLAG_TEXTS, &given.pools, "POOL",
          "add: only this pool; may be repeated (default: those of NAME, else all)", 0, 0},
         {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "add: allow all registers; del: remove all keys of NAME", 0, 0},
+        {"no-holds", 0, FLAG_SWITCH, &given.denies_holds, NULL,
+         "add: never let writers wait for this key's slow calls or exports (default: as for NAME, else holds)", 0, 0},
+        {"holds", 0, FLAG_SWITCH, &given.gives_holds, NULL, "add: undo --no-holds", 0, 0},
         {"export", 0, FLAG_SWITCH, &given.exports, NULL, "list: print the list as an allow file", 0, 0},
         {"file", 0, FLAG_TEXT, &given.file, "FILE", "work on this allow file instead of the cluster", 0, 0},
         {"force", 0, FLAG_SWITCH, &given.is_forced, NULL,
@@ -394,9 +410,11 @@ const struct command command_allow = {
         "With --file, work on the file that hosts read as security.allow; add creates it. The file is written anew,\n"
         "without its comments. Changes in the cluster override the file.\n\n"
         "Exit code: 0 done, 3 no such name or key, 4 no majority (nothing was changed), 5 another admin's change\n"
-        "overrides this one, 6 outcome unknown (repeat the command), 7 no admin's key, 9 refused as unsafe.",
+        "overrides this one, 6 outcome unknown (repeat the command), 7 no admin's key, 8 a host is too old for\n"
+        "--no-holds, 9 refused as unsafe.",
     .examples = "  areg-reconfig allow add web $(areg-reconfig keygen web) --role write --prefix app/\n"
                 "  areg-reconfig allow add web $(areg-reconfig keygen web -o new.secret)\n"
+                "  areg-reconfig allow add reports reports.secret --role read --no-holds\n"
                 "  areg-reconfig allow add ops ops.secret --role admin --file allow.conf\n"
                 "  areg-reconfig allow del web\n"
                 "  areg-reconfig allow list --export >allow.conf\n",

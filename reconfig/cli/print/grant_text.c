@@ -17,4 +17,6 @@ void grant_print(FILE *to, const struct allow_record *record)
     if (record->grant.role <= ROLE_WRITE)
         fputs(limits.prefix_count > 0 ? ", prefix " : limits.pool_count > 0 ? ", " : ", all registers", to);
     grant_print_limits(to, &limits);
+    if (limits.has_no_holds)
+        fputs(", no holds", to);
 }

@@ -86,6 +86,8 @@ enum exit_code restore_plan_keys(struct restore *restore)
     restore->closes = !code && former->closing.is_closed && !place.view.list->closing.is_closed;
     if (!code)
         code = check_hosts(restore, &place.view);
+    if (!code)
+        code = allow_place_check_hosts(&place, former);
     allow_place_fini(&place);
     return code;
 }

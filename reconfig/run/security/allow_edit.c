@@ -32,6 +32,8 @@ static bool make_grant(const struct allow_edit *edit, const struct allow_record 
     struct grant_limits limits = grant_limits(may_keep && edit->keeps_prefixes ? &model->grant : &edit->record.grant);
     limits.pool_count = pools.pool_count;
     memcpy((void *)limits.pools, (const void *)pools.pools, sizeof limits.pools);
+    limits.has_no_holds =
+        grant_limits(may_keep && edit->keeps_holds ? &model->grant : &edit->record.grant).has_no_holds;
     return !grant_set(grant, &limits);
 }
 
@@ -62,17 +64,19 @@ static enum exit_code complete_grant(const struct allow_edit *edit, const struct
     }
     /* This is no rotation. Scripts for release 0.1.0 drop the prefixes of a key in this way. */
     if (!has_other_key && !edit->keeps_role) {
-        *grant = wanted->grant;
-        fits = true;
+        const struct allow_edit anew = {.record = *wanted, .keeps_holds = edit->keeps_holds};
+        fits = make_grant(&anew, model ? model : wanted, grant);
     }
     const char *problem = NULL;
     if (!model && edit->keeps_role)
         problem = "is a new name, so give --role read, write, admin or host";
     else if (is_ambiguous)
         problem = "has keys with different roles or prefixes (see areg-reconfig allow list); give --role, and --prefix "
-                  "or --all";
+                  "or --all. If only some have holds, give --holds or --no-holds";
     else if (!fits)
         problem = "would have too many or too long limits with those that it keeps; give both --pool and --prefix";
+    else if (grant_limits(grant).has_no_holds && !role_is_limited(grant->role))
+        problem = "has a role that cannot be denied holds; give --role read or write";
     else if (grant->prefix_count > 0 && !role_is_limited(grant->role))
         problem = "has a role that cannot have a --prefix or --pool; give --role read or write";
     if (problem)

@@ -19,6 +19,7 @@ struct allow_edit {
     bool keeps_role;
     bool keeps_prefixes;
     bool keeps_pools;
+    bool keeps_holds;
 };
 
 enum { EDIT_WHY_BYTES = 512 };

@@ -1,5 +1,7 @@
 #include "reconfig/run/security/allow_place.h"
 
+#include "core/cluster/grant_limits.h"
+#include "core/level.h"
 #include "core/text/append.h"
 #include "reconfig/run/checks.h"
 
@@ -90,9 +92,28 @@ bool allow_place_lacks(const struct allow_place *place, unsigned index)
     return !place->has_stored[index] && place->view.hosts[index].membership_count > 0;
 }
 
+enum exit_code allow_place_check_hosts(const struct allow_place *place, const struct allow_list *keys)
+{
+    const struct cluster_view *view = &place->view;
+    char older[1024] = "";
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && !level_has(host->hello.level, FEATURE_DENIES_HOLDS))
+            text_append(older, sizeof older, " %s", host->id.text);
+    for (const struct allow_record *key = keys->records; older[0] && key < keys->records + keys->record_count; key++)
+        if (!key->is_removed && grant_limits(&key->grant).has_no_holds)
+            return admin_fail_with(place->admin, EXIT_CODE_VERSION,
+                                   "%s is to get no holds, which hosts before %s cannot enforce; nothing was changed. "
+                                   "First upgrade:%s",
+                                   key->name, level_release_with(FEATURE_DENIES_HOLDS), older);
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code store_in_cluster(struct allow_place *place)
 {
     const struct admin *admin = place->admin;
+    const enum exit_code code = allow_place_check_hosts(place, place->changes);
+    if (code)
+        return code;
     const enum areg_error error = send_changes(place);
     if (error == AREG_ESTALE)
         return admin_fail_with(

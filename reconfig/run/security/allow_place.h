@@ -41,6 +41,8 @@ void allow_place_fini(struct allow_place *place);
 /** In the cluster, this needs an admin's key, and the list is complete only if allow_place_check() agrees. */
 enum exit_code allow_place_open(struct allow_place *place, enum view_kind kind) MUST_USE;
 enum exit_code allow_place_check(const struct allow_place *place) MUST_USE;
+/** Refuse the keys of this list if a host that is up would misread their limits. */
+enum exit_code allow_place_check_hosts(const struct allow_place *place, const struct allow_list *keys) MUST_USE;
 /** Store `changes`, and name the members that lack them. */
 enum exit_code allow_place_store(struct allow_place *place) MUST_USE;
 

@@ -109,6 +109,29 @@ class Upgrade(WithMap, unittest.TestCase):
             refused = cluster.areg("backup", folder)
             self.assertEqual((refused.returncode, b"has shrunk from 1" in refused.stderr), (9, True), refused)
 
+    def test_holds_are_denied_only_after_the_upgrade_and_the_old_release_keeps_the_denial(self):
+        with self.old_cluster(3, "repl:3", "upgrade-holds", secure=True, sync="none") as cluster:
+            old, new = (cluster.with_programs(bin_dir) for bin_dir in (self.old, harness.BIN_DIR))
+            deny = "allow", "add", "web", harness.keygen(cluster.dir, "web"), "--role", "write", "--no-holds"
+            self.restart(cluster, harness.BIN_DIR, "s1", "s2")
+            await_health(new)
+            refusal = new.reconfig(*deny)
+            self.assertEqual(refusal.returncode, 8, refusal)
+            self.assertIn(b"First upgrade: s3\n", refusal.stderr)
+            self.assertNotIn(b"web", must(new.reconfig("allow", "list")).stdout)
+
+            cluster.stop("s3")
+            must(new.reconfig(*deny))
+            self.restart(cluster, self.old, "s3")  # It has missed the upgrade, and must still take the list.
+            self.await_one_allow_list(cluster)
+            must(new.with_key("web").areg("put", "key", "value"))
+
+            must(old.reconfig("allow", "add", "web", harness.keygen(cluster.dir, "next"), "--pool", "default"))
+            exported = cluster.dir / "exported.conf"
+            exported.write_bytes(must(old.reconfig("allow", "list", "--export")).stdout)
+            for place in [], ["--file", exported]:
+                self.assertEqual(must(new.reconfig("allow", "list", *place)).stdout.count(b"no holds"), 2)
+
     def test_a_plan_without_a_map_also_says_that_ec_shuts_old_clients_out(self):
         with harness.Cluster(3, "repl:3", "upgrade-plan", sync="none") as cluster:
             self.assertIn(b"before release 0.3.0", must(cluster.reconfig("plan", "recode", "ec:2+1")).stdout)

@@ -137,6 +137,24 @@ class Files(KeysTest):
         self.assertTrue(path.is_symlink())
         self.assertEqual(stat.S_IMODE(path.stat().st_mode), 0o640)
 
+    def test_a_name_is_without_holds_until_it_is_given_them(self) -> None:
+        def add(key: str, *flags: str, code: int = 0) -> str:
+            return self.edit("add", "web", f"{key}.secret", *flags, code=code)
+
+        for name in "web", "next":
+            self.keygen(name)
+        self.assertIn('prefix "a/", no holds, key', add("web", "--role", "read", "--prefix", "a/", "--no-holds"))
+        self.assertIn("role write, all registers, no holds, key", add("web", "--role", "write"))
+        self.assertIn("all registers, no holds", self.edit("list"))
+        self.assertIn("holds = false;", self.edit("list", "--export"))
+        self.assertIn("all registers, no holds, key", add("next", "--all"))
+        self.assertIn('in pool "p", key', add("next", "--pool", "p", "--holds"))
+        peers = json.loads(self.edit("list", "--json"))["peers"]
+        self.assertEqual({peer["key"]: (peer["holds"], peer["prefixes"]) for peer in peers},
+                         {self.keys["web"]: (False, []), self.keys["next"]: (True, [])})
+        self.assertIn("role admin, key", add("web", "--role", "admin"))
+        self.assertIn("cannot be denied holds", add("web", "--no-holds", code=2))
+
     def test_simultaneous_edits_of_a_file_are_all_kept(self) -> None:
         command = [harness.program("areg-reconfig"), "allow", "--file", str(self.dir / "allow.conf"), "add"]
         for child in [harness.start([*command, f"c{i}", f"{i:064x}", "--role", "read"]) for i in range(1, 17)]:
@@ -159,6 +177,10 @@ class Files(KeysTest):
             (["add", "web", key, "--role", "read", "--prefix", "p" * 129], "1 to 128 bytes"),
             (["add", "web", key, "--role", "read", *["--prefix", "p"] * 9], "at most 8 times"),
             (["add", "web", key, "--role", "admin", "--prefix", "p"], "only the roles"),
+            (["add", "web", key, "--role", "admin", "--no-holds"], "only the roles"),
+            (["add", "web", key, "--role", "read", "--holds", "--no-holds"], "either"),
+            (["add", "web", key, "--role", "read", "--no-holds", *["--prefix", "p"] * 8], "at most 7"),
+            (["list", "--no-holds"], "belong to allow add"),
             (["del", "web", "--prefix", "p"], "usage"),
             (["lsit"], "did you mean list?"),
         ):

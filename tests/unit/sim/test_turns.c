@@ -3,6 +3,7 @@
 #include "client/call/coordination/transaction_state.h"
 #include "client/call/inside.h"
 #include "client/engine/key_holds.h"
+#include "core/cluster/grant_limits.h"
 #include "plant_find.h"
 #include "tests/unit/sim/history/search.h"
 
@@ -47,6 +48,7 @@ struct load {
     uint32_t timeout_ms; /* default: TIMEOUT_MS */
     unsigned held_count; /* of the hosts on which a stranger holds the first account at the start */
     bool has_outage;     /* of the last host */
+    bool has_no_holds;   /* the slow client's key */
 };
 
 struct stage {
@@ -178,7 +180,7 @@ static void hold(struct sim *sim, struct slice key, unsigned host_count)
 {
     const struct request read = {.kind = MESSAGE_GET_DATA, .key = key, .hold = {1, UINT32_MAX, HOLD_MS_MAX}};
     for (uint32_t i = 0; i < host_count; i++)
-        assert_false(replica_is_held(sim->hosts[i].replica, host_now(sim, i), &read));
+        assert_false(replica_is_held(sim->hosts[i].replica, host_now(sim, i), &(struct grant){0}, &read));
 }
 
 static void set_up(struct stage *stage)
@@ -203,6 +205,9 @@ static void set_up(struct stage *stage)
     for (unsigned i = 0; i <= load->rival_count; i++)
         stage->actors[i] = (struct actor){.stage = stage, .job = i == SLOW ? load->slow_job : load->rival_job};
     hold(sim, slice_borrow(stage->accounts[0], strlen(stage->accounts[0])), load->held_count);
+    sim->clients[SLOW].access.grant.role = load->has_no_holds ? ROLE_WRITE : ROLE_OPEN;
+    assert_null(
+        grant_set(&sim->clients[SLOW].access.grant, &(struct grant_limits){.has_no_holds = load->has_no_holds}));
     if (load->has_outage)
         calm_crash_host(&stage->calm, sim->host_count - 1);
 }
@@ -285,6 +290,29 @@ static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(vo
                                                .run_ns = 2 * SECOND});
     }
     assert_int_equal(unfair_count, 0);
+}
+
+static void a_key_without_holds_takes_no_time_from_a_writer_and_its_reads_still_end(void **state)
+{
+    (void)state;
+    struct load load = {.slow_job = JOB_NONE,
+                        .rival_job = INCREMENT,
+                        .rival_count = 1,
+                        .account_count = 2,
+                        .slow_ns = 40 * MS,
+                        .near_ns = MS,
+                        .skew_ns = 20 * MS,
+                        .run_ns = 3 * SECOND};
+    const unsigned alone_count = run(load).rivals;
+    for (unsigned i = 0; i < 4; i++) {
+        load.slow_job = i / 2 ? INCREMENT : GET;
+        load.has_no_holds = i % 2;
+        const struct counts counts = run(load);
+        printf("  %-9s %s holds: slow %u, rival %4u of %4u\n", job_names[load.slow_job], i % 2 ? "without" : "with",
+               counts.slow, counts.rivals, alone_count);
+        assert_int_equal(100 * counts.rivals >= 97 * alone_count, load.has_no_holds);
+        assert_true(counts.slow > 0 || (load.slow_job == INCREMENT && load.has_no_holds));
+    }
 }
 
 static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **state)
@@ -473,6 +501,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third),
         cmocka_unit_test(a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads),
+        cmocka_unit_test(a_key_without_holds_takes_no_time_from_a_writer_and_its_reads_still_end),
         cmocka_unit_test(a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer),
         cmocka_unit_test(a_read_of_128_busy_keys_ends_within_its_timeout),
         cmocka_unit_test(a_commit_that_meets_a_hold_locks_again),

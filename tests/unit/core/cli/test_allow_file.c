@@ -70,6 +70,8 @@ static void a_mistake_is_reported_with_its_line(void **state)
         {PEER_A("role = \"admin\"; prefix = \"a\";"), ":2: only the roles"},
         {PEER_A("role = \"read\"; prefix = \"\";"), ":2: a prefix must have 1 to 128 bytes"},
         {PEER_A("role = \"read\"; prefix = \"" KEY_B KEY_B "b\";"), ":2: a prefix must have 1 to 128 bytes"},
+        {PEER_A("role = \"admin\"; holds = false;"), ":2: only the roles"},
+        {PEER_A("role = \"read\"; holds = \"no\";"), ":2: \"holds\" must be true or false"},
         {PEER_A("role = \"read\"; prefix = [];"), ":2: \"prefix\" must have 1 to 8 entries"},
         {PEER_A("role = \"read\"; prefix = [1, 2, 3, 4, 5, 6, 7, 8, 9];"), "must have 1 to 8 entries"},
         {PEER_A("role = \"read\"; prefix = 1;"), ":2: \"prefix\" must be a text"},
@@ -115,6 +117,20 @@ static void a_printed_list_is_read_back_with_any_byte_in_a_prefix(void **state)
     allow_unref(list);
 }
 
+static void the_denial_of_holds_is_printed_and_read_also_as_the_last_release_prints_it(void **state)
+{
+    (void)state;
+    const char *const texts[] = {PEER_A("role = \"read\"; holds = false;"),
+                                 PEER_A("role = \"read\"; prefix = \"\\xffno-holds\";")};
+    for (unsigned i = 0; i < 2; i++) {
+        struct allow_list *list = read_well(texts[i]);
+        struct allow_list *again = print_and_read(list);
+        assert_true(grant_equal(&again->records[0].grant, &(struct grant){ROLE_READ, 1, {"\377no-holds"}}));
+        allow_unref(again);
+        allow_unref(list);
+    }
+}
+
 static void removed_keys_are_not_printed(void **state)
 {
     (void)state;
@@ -134,6 +150,7 @@ int main(void)
         cmocka_unit_test(a_file_from_any_editor_is_read),
         cmocka_unit_test(a_mistake_is_reported_with_its_line),
         cmocka_unit_test(a_printed_list_is_read_back_with_any_byte_in_a_prefix),
+        cmocka_unit_test(the_denial_of_holds_is_printed_and_read_also_as_the_last_release_prints_it),
         cmocka_unit_test(removed_keys_are_not_printed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

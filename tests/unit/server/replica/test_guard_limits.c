@@ -175,7 +175,7 @@ static void in_an_object_pool_the_prefix_applies_to_the_name_of_the_object(void 
     static const struct slice outside[] = {KEY(""),        KEY("n"),         KEY("p"),         KEY("app/a"),
                                            KEY("napp"),    KEY("papp\0/id"), KEY("pub"),       KEY("pub/x\0id"),
                                            KEY("nnapp/a"), KEY("px\0app/"),  KEY("uapp\0app/")};
-    const struct grant_limits limits = {1, 2, {"files"}, {"app/", "pub"}};
+    const struct grant_limits limits = {1, 2, {"files"}, .prefixes = {"app/", "pub"}};
     for (size_t i = 0; i < sizeof inside / sizeof *inside; i++)
         expect(&limits, FILES, inside[i], INSIDE);
     for (size_t i = 0; i < sizeof outside / sizeof *outside; i++) {
@@ -187,7 +187,7 @@ static void in_an_object_pool_the_prefix_applies_to_the_name_of_the_object(void 
 static void the_marks_of_a_stored_grant_are_no_prefixes(void **state)
 {
     (void)state;
-    const struct grant_limits limits = {1, 1, {"web"}, {"app/"}};
+    const struct grant_limits limits = {1, 1, {"web"}, .prefixes = {"app/"}};
     const struct grant grant = grant_of(ROLE_READ, &limits);
     for (unsigned i = 0; i < grant.prefix_count; i++)
         expect(&limits, WEB, slice_borrow(grant.prefixes[i], strlen(grant.prefixes[i])), OUTSIDE);
@@ -225,6 +225,8 @@ static void a_key_with_only_prefixes_reaches_only_the_pools_of_the_cluster_file(
             expect_with(map, &limits, others[i], ANY_KEY, OUTSIDE);
             expect_with(map, &limits, others[i], (struct slice)KEY("napp/"), OUTSIDE);
             expect_with(map, &(struct grant_limits){0}, others[i], ANY_KEY, INSIDE);
+            expect_with(map, &(struct grant_limits){.has_no_holds = true}, others[i], ANY_KEY, INSIDE);
+            expect_with(map, &(struct grant_limits){0, 1, .prefixes = {"app/"}, true}, others[i], ANY_KEY, OUTSIDE);
         }
     }
 }
@@ -232,7 +234,7 @@ static void a_key_with_only_prefixes_reaches_only_the_pools_of_the_cluster_file(
 static void a_host_that_cannot_know_the_pool_lets_nothing_pass_and_denies_nothing_for_good(void **state)
 {
     (void)state;
-    const struct grant_limits limits = {1, 1, {"left"}, {"app/"}};
+    const struct grant_limits limits = {1, 1, {"left"}, .prefixes = {"app/"}};
     expect_with(NULL, &limits, LEFT, ANY_KEY, TOO_EARLY);
     expect_with(NULL, &limits, WEB, ANY_KEY, TOO_EARLY);
     expect(&limits, LATER, ANY_KEY, TOO_EARLY);
@@ -244,7 +246,7 @@ static void a_host_that_cannot_know_the_pool_lets_nothing_pass_and_denies_nothin
 static void only_a_pool_that_is_wholly_gone_is_left_to_the_replica(void **state)
 {
     (void)state;
-    const struct grant_limits limits = {1, 1, {"web"}, {"app/"}};
+    const struct grant_limits limits = {1, 1, {"web"}, .prefixes = {"app/"}};
     expect(&limits, GONE, ANY_KEY, INSIDE);
     expect(&limits, GONE, (struct slice)KEY("other"), OUTSIDE);
     expect(&limits, DYING, ANY_KEY, OUTSIDE);
@@ -298,7 +300,7 @@ static void limits_neither_add_a_kind_to_a_role_nor_take_one_without_registers_a
     static const uint32_t shards[] = {LEFT, WEB, FILES, GONE, LATER};
     for (unsigned i = 0; i < 2 * (MESSAGE_KIND_MAX + 1); i++) {
         const struct grant plain = {.role = i % 2 ? ROLE_WRITE : ROLE_READ};
-        const struct grant limited = grant_of(plain.role, &(struct grant_limits){1, 1, {"web"}, {"app/"}});
+        const struct grant limited = grant_of(plain.role, &(struct grant_limits){1, 1, {"web"}, .prefixes = {"app/"}});
         struct request request = {.kind = (enum message_kind)(i / 2), .key = KEY("other")};
         const enum denial by_role = guard_judge(&plain, &MAP, &request);
         bool has_form = false;

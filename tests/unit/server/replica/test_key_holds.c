@@ -13,18 +13,27 @@
 
 enum { RIVAL = 2, YOUNG = 9, OLD = 7 };
 
+enum { SECOND_POOL = 10, THIRD_POOL = POOL_SHARD_SPAN, NO_POOL = 2 * POOL_SHARD_SPAN };
+
+static const struct map map = {.pool_count = 4,
+                               .pools = {{.pool = {.shard_first = 0, .shard_count = SECOND_POOL}},
+                                         {.pool = {.shard_first = SECOND_POOL, .shard_count = 2}},
+                                         {.pool = {.shard_first = MAP_SHARD, .shard_count = 1}},
+                                         {.pool = {.shard_first = THIRD_POOL, .shard_count = 2}}}};
+
 struct host {
     struct key_holds holds;
     uint64_t now_ms;
     uint32_t shard;
     char key[16];
+    bool has_no_holds; /* the sender's key */
 };
 
 static bool admits(struct host *host, struct request request)
 {
     request.shard = host->shard;
     request.key = slice_borrow(host->key, strlen(host->key));
-    return key_holds_admit(&host->holds, SECOND + host->now_ms * MS, &request);
+    return key_holds_admit(&host->holds, SECOND + host->now_ms * MS, host->has_no_holds ? NULL : &map, &request);
 }
 
 static struct key_hold hold_of(uint64_t id)
@@ -139,6 +148,42 @@ static void reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full(void
     key_holds_fini(&host.holds);
 }
 
+/* Ask for holds on these keys, all shards of the pool in turn, or count those that are held. */
+static unsigned use_keys(struct host *host, uint32_t pool_first, unsigned key_count, bool asks)
+{
+    unsigned held_count = 0;
+    for (unsigned i = 0; i < key_count; i++) {
+        host->shard = pool_first + i % 2;
+        snprintf(host->key, sizeof host->key, "%u", i);
+        assert_true(!asks || reads(host, hold_of(OLD)));
+        held_count += !claims(host, RIVAL);
+    }
+    return held_count;
+}
+
+static void the_holds_of_one_pool_leave_each_other_pool_its_share(void **state)
+{
+    (void)state;
+    enum { FEW = 128, MANY = 20000, PLACE_COUNT = 4096 };
+    struct host host = {0};
+    assert_int_equal(use_keys(&host, NO_POOL, FEW, true), 0);
+    assert_int_equal(use_keys(&host, THIRD_POOL, FEW, true), FEW);
+    assert_int_equal(use_keys(&host, 0, MANY, true), PLACE_COUNT - FEW);
+    assert_int_equal(use_keys(&host, THIRD_POOL, FEW, false), FEW);
+    assert_int_equal(use_keys(&host, SECOND_POOL, FEW, true), FEW);
+    use_keys(&host, SECOND_POOL, MANY, true);
+    use_keys(&host, THIRD_POOL, MANY, true);
+    const uint32_t pools[] = {0, SECOND_POOL, THIRD_POOL};
+    unsigned counts[3];
+    for (unsigned i = 0; i < 3; i++) {
+        counts[i] = use_keys(&host, pools[i], MANY, false);
+        assert_in_range(counts[i], PLACE_COUNT * 5 / 16, PLACE_COUNT * 6 / 16);
+    }
+    for (unsigned i = 0; i < 3; i++) /* Pools with their shares do not take places back and forth. */
+        assert_int_equal(use_keys(&host, pools[i], MANY, true), counts[i]);
+    key_holds_fini(&host.holds);
+}
+
 static void pauses(struct host *host, uint64_t id, uint32_t time_ms)
 {
     const struct watch_request watch = {.shard_count = 2, .prefix = slice_borrow("a", 1), .shows_versions = true};
@@ -173,6 +218,42 @@ static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_re
     key_holds_fini(&host.holds);
 }
 
+static void each_pool_has_its_own_pause(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a", .shard = SECOND_POOL};
+    pauses(&host, OLD, PAUSE_MS_MAX);
+    host.now_ms += PAUSE_MS_MAX - 1;
+    host.shard = THIRD_POOL;
+    pauses(&host, YOUNG, PAUSE_MS_MAX);
+    assert_false(claims(&host, RIVAL));
+    host.shard = SECOND_POOL;
+    assert_false(claims(&host, RIVAL));
+    host.now_ms += 1;
+    host.shard = SECOND_POOL - 1; /* and the next one, whose pool has to rest */
+    pauses(&host, RIVAL, PAUSE_MS_MAX);
+    assert_false(claims(&host, RIVAL));
+    host.shard = SECOND_POOL;
+    assert_true(claims(&host, RIVAL));
+    host.shard = SECOND_POOL - 2;
+    assert_true(claims(&host, RIVAL));
+    key_holds_fini(&host.holds);
+}
+
+static void a_key_without_holds_delays_nobody_and_only_its_claims_wait(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a", .has_no_holds = true};
+    pauses(&host, OLD, PAUSE_MS_MAX);
+    assert_true(reads(&host, hold_of(OLD)) && claims(&host, RIVAL));
+    host.has_no_holds = false;
+    assert_true(reads(&host, hold_of(YOUNG)));
+    host.has_no_holds = true;
+    assert_true(reads(&host, hold_of(OLD)));
+    assert_false(claims(&host, OLD));
+    key_holds_fini(&host.holds);
+}
+
 static void no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time(void **state)
 {
     (void)state;
@@ -199,6 +280,9 @@ int main(void)
         cmocka_unit_test(a_reader_that_asks_without_end_leaves_writers_half_of_the_time),
         cmocka_unit_test(reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full),
         cmocka_unit_test(a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_release),
+        cmocka_unit_test(the_holds_of_one_pool_leave_each_other_pool_its_share),
+        cmocka_unit_test(each_pool_has_its_own_pause),
+        cmocka_unit_test(a_key_without_holds_delays_nobody_and_only_its_claims_wait),
         cmocka_unit_test(no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
