@@ -1146,6 +1146,8 @@ AREG_API enum areg_error areg_upload_list(struct areg_client *client, const stru
  * Order    Calls beyond `inflight_max` wait, for each shard separately. Calls that change the same lock, queue, counter
  *          or log take turns. The timeout of a call that waits so starts again while others on its shard succeed. Two
  *          puts or deletes of one key take effect in the order in which they began.
+ * Batches  Increments, pushes or appends that wait for their turn are one write. Each has its own result and timeout.
+ *          One that is canceled or times out during that write ends with AREG_EMAYBE.
  * NULL     A NULL handle gives AREG_EINVAL, so that a binding can refuse a closed one without a race.
  * Pauses   A call pauses with a full batch of keys or records, events, a value to update, or a transaction to fill.
  */

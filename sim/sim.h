@@ -217,6 +217,7 @@ struct sim_decided {
     uint64_t op_count;               /* operations that ended in a decided configuration */
     struct sim_outcomes conditional; /* the conditional writes among them */
     struct sim_outcomes calls;
+    uint64_t followers;        /* calls that were added to the write of another one */
     uint64_t leases;           /* obtained or renewed */
     struct sim_outcomes timed; /* operations on keys with a TTL */
     uint64_t timed_runs;

@@ -64,6 +64,14 @@ struct hold_use starving_use_holds(struct machine *machine);
 /** Tell an operation of the call how to deal with holds. */
 void starving_mark(struct machine *machine, struct client_op *op);
 
+/* ---------------------------------------------------------------- combine.c */
+
+/** The call was canceled. If it leads others, it leaves the put to them. */
+void combine_cancel(struct machine *machine);
+/** The leader has reached its own deadline. `engine` is as for runner_cancel(). */
+void combine_wake(struct machine *leader, struct client *engine);
+void combine_check_state(const struct machine *machine);
+
 /* ---------------------------------------------------------------- watch.c */
 
 /**
@@ -107,6 +115,9 @@ struct edit {
 void update_begin(struct machine *machine);
 /** Go on with an update whose read has this outcome. */
 void update_edit(struct machine *machine, const struct machine_outcome *outcome);
+/** The `combine` of a family whose `edit` does all. */
+void combine_edit(struct edit *edit);
+void update_take_combined(struct machine *machine, const struct machine_outcome *outcome);
 void create_begin(struct machine *machine);
 void update_check_state(const struct machine *machine);
 enum areg_error edit_counter(struct edit *edit) MUST_USE;
@@ -147,7 +158,10 @@ enum areg_error edit_queue(struct edit *edit) MUST_USE;
 enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue) MUST_USE;
 enum areg_error queue_init(struct machine *machine, const struct areg_call_request *request) MUST_USE;
 void queue_fini(struct machine *machine);
+void combine_push(struct edit *edit);
 void logs_begin(struct machine *machine);
+void combine_append(struct edit *edit);
+void logs_take_combined(struct machine *machine, const struct machine_outcome *outcome);
 void logs_fini(struct machine *machine);
 void logs_check_state(const struct machine *machine);
 void key_merge_begin(struct machine *machine);

@@ -180,8 +180,11 @@ static const struct call_family watches = {
 static const struct call_family listings = {
     .pool = POOL_PLAIN, .has_slots = true, .fini = listing_fini, .check_state = listing_check_state};
 static const struct call_family updates = {.pool = POOL_DECIDED, .check_state = update_check_state};
-static const struct call_family counters = {
-    .pool = POOL_DECIDED, .edit = edit_counter, .check_state = update_check_state};
+static const struct call_family counters = {.pool = POOL_DECIDED,
+                                            .edit = edit_counter,
+                                            .combine = combine_edit,
+                                            .take_combined = update_take_combined,
+                                            .check_state = update_check_state};
 static const struct call_family fences = {.pool = POOL_DECIDED, .edit = edit_fenced, .check_state = update_check_state};
 static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock, .check_state = update_check_state};
 static const struct call_family leases = {
@@ -189,9 +192,15 @@ static const struct call_family leases = {
 static const struct call_family queues = {.pool = POOL_DECIDED,
                                           .init = queue_init,
                                           .edit = edit_queue,
+                                          .combine = combine_push,
+                                          .take_combined = update_take_combined,
                                           .fini = queue_fini,
                                           .check_state = update_check_state};
-static const struct call_family logs = {.pool = POOL_DECIDED, .fini = logs_fini, .check_state = logs_check_state};
+static const struct call_family logs = {.pool = POOL_DECIDED,
+                                        .combine = combine_append,
+                                        .take_combined = logs_take_combined,
+                                        .fini = logs_fini,
+                                        .check_state = logs_check_state};
 /* The operations of client/txn/ ask for a transactional pool themselves. */
 static const struct call_family transactions = {.pool = POOL_DECIDED,
                                                 .has_slots = true,
@@ -221,7 +230,8 @@ static const struct call_kind kinds[] = {
 
     [AREG_CALL_CREATE] = {"create", &updates, check_key, create_begin, LEASE_NONE, CALL_TAKES_TTL},
     [AREG_CALL_UPDATE] = {"update", &updates, check_key, update_begin, LEASE_NONE, CALL_TAKES_TTL},
-    [AREG_CALL_INCREMENT] = {"increment", &counters, check_key, update_begin, LEASE_NONE, CALL_TAKES_TTL},
+    [AREG_CALL_INCREMENT] = {"increment", &counters, check_key, update_begin, LEASE_NONE,
+                             CALL_TAKES_TTL | CALL_COMBINES},
     [AREG_CALL_FENCED_GET] = {"fenced get", &fences, check_key, update_begin, LEASE_NONE, CALL_LOOKS},
     [AREG_CALL_FENCED_PUT] = {"fenced put", &fences, check_fenced_put, update_begin, LEASE_NONE, 0},
 
@@ -236,8 +246,9 @@ static const struct call_kind kinds[] = {
                               CALL_TAKES_BASE | CALL_KEEPS},
     [AREG_CALL_LEASE_RELEASE] = {"lease release", &leases, check_lease, update_begin, LEASE_END, CALL_TAKES_BASE},
 
-    [AREG_CALL_QUEUE_PUSH] = {"queue push", &queues, check_push, update_begin, LEASE_NONE, 0},
-    [AREG_CALL_QUEUE_PUSH_LONG] = {"queue push long", &queues, check_long_push, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_PUSH] = {"queue push", &queues, check_push, update_begin, LEASE_NONE, CALL_COMBINES},
+    [AREG_CALL_QUEUE_PUSH_LONG] = {"queue push long", &queues, check_long_push, update_begin, LEASE_NONE,
+                                   CALL_COMBINES},
     [AREG_CALL_QUEUE_TAKE] = {"queue take", &queues, check_key, update_begin, LEASE_OBTAIN, CALL_WAITS},
     [AREG_CALL_QUEUE_RENEW] = {"queue renew", &queues, check_key, update_begin, LEASE_RENEW, 0},
     [AREG_CALL_QUEUE_KEEP] = {"queue keep", &queues, check_key, lease_keep_begin, LEASE_RENEW, CALL_KEEPS},
@@ -249,7 +260,7 @@ static const struct call_kind kinds[] = {
     [AREG_CALL_QUEUE_DROP] = {"queue drop", &queues, check_key, update_begin, LEASE_NONE, 0},
     [AREG_CALL_QUEUE_DELETE] = {"queue delete", &queues, check_key, update_begin, LEASE_NONE, 0},
 
-    [AREG_CALL_LOG_APPEND] = {"log append", &logs, check_append, logs_begin, LEASE_NONE, 0},
+    [AREG_CALL_LOG_APPEND] = {"log append", &logs, check_append, logs_begin, LEASE_NONE, CALL_COMBINES},
     [AREG_CALL_LOG_NEXT] = {"log next", &logs, check_options, logs_begin, LEASE_NONE, CALL_WAITS},
     [AREG_CALL_LOG_PREV] = {"log prev", &logs, check_options, logs_begin, LEASE_NONE, 0},
     [AREG_CALL_LOG_TAIL] = {"log tail", &logs, check_options, logs_begin, LEASE_NONE, 0},

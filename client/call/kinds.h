@@ -10,6 +10,7 @@
 
 struct edit;
 struct machine;
+struct machine_outcome;
 
 /** What kinds of call with the same state share. Every function may be NULL. */
 struct call_family {
@@ -21,6 +22,10 @@ struct call_family {
     void (*prepare)(struct machine *machine);
     /** One try of the compare-and-set loop (coordination/update.c). */
     enum areg_error (*edit)(struct edit *edit);
+    /** For CALL_COMBINES (combine.h): add the call's change to a value that is not written yet, or set no `next`. */
+    void (*combine)(struct edit *edit);
+    /** That write has ended with AREG_OK or AREG_EMAYBE. Unless the call ends, it waits for its turn again. */
+    void (*take_combined)(struct machine *machine, const struct machine_outcome *outcome);
     /** The call was canceled. */
     void (*cancel)(struct machine *machine);
     void (*fini)(struct machine *machine);
@@ -40,6 +45,7 @@ enum call_trait {
     CALL_SHARES_LINK = 1 << 5, /* it runs many reads at once, and its timeout is for each of them */
     CALL_STREAMS = 1 << 6,     /* its operations go on while it is paused */
     CALL_IN_PARTS = 1 << 7,    /* it is about one upload in parts */
+    CALL_COMBINES = 1 << 8,    /* several of them can be one write */
 };
 
 /** What is wrong with a request. */

@@ -3,6 +3,7 @@
  */
 #include "client/call/inside.h"
 
+#include "client/call/combine.h"
 #include "client/call/coordination/transaction_state.h"
 #include "core/base/backoff.h"
 #include "core/base/check.h"
@@ -248,6 +249,7 @@ bool machine_cancel(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = true;
+    combine_cancel(machine);
     if (machine->kind->family->cancel)
         machine->kind->family->cancel(machine);
     if (machine_has_lease(machine))
@@ -261,6 +263,7 @@ void machine_abort(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = machine->is_aborted = true;
+    combine_cancel(machine);
     if (machine->kind->family->cancel)
         machine->kind->family->cancel(machine);
     settle(machine);
@@ -299,7 +302,16 @@ static uint64_t shape_wake_ns(const void *own)
     const struct machine_step *step = &((const struct machine *)own)->step;
     if (step->kind == MACHINE_SUBMIT)
         return 0;
+    if (combine_is_leader(own))
+        return step->until_ns;
     return step->kind == MACHINE_AWAIT || step->kind == MACHINE_PAUSE ? UINT64_MAX : step->until_ns;
+}
+
+static void wake_leader(struct machine *machine, struct machine_time time, struct client *engine)
+{
+    machine->time = time;
+    combine_wake(machine, engine);
+    settle(machine);
 }
 
 static bool shape_wake(void *own, struct machine_time time, struct client *engine)
@@ -312,6 +324,8 @@ static bool shape_wake(void *own, struct machine_time time, struct client *engin
         machine_take_cluster(machine, time, client_cluster(engine));
     else if ((kind == MACHINE_SLEEP || kind == MACHINE_GET_CLUSTER) && time.now_ns >= machine->step.until_ns)
         machine_resume(machine, time, kind == MACHINE_SLEEP ? AREG_OK : AREG_EUNAVAIL, "");
+    else if (combine_is_leader(machine) && time.now_ns >= machine->step.until_ns)
+        wake_leader(machine, time, engine);
     else
         return false;
     return true;
@@ -337,6 +351,7 @@ static void shape_check(const void *own)
         CHECK(!machine->is_aborted && outlasts_cancel(machine));
     if (step->kind == MACHINE_SUBMIT)
         CHECK(step->slot < MACHINE_SLOT_COUNT && step->op.deadline_ns == step->until_ns);
+    combine_check_state(machine);
     if (machine->kind->family->check_state)
         machine->kind->family->check_state(machine);
 }

@@ -94,6 +94,8 @@ struct value_cipher {
     bool (*has_old_key)(void *arg, const struct slice *pieces, unsigned piece_count);
 };
 
+struct combine_driver;
+
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
@@ -104,6 +106,7 @@ struct machine_options {
     struct log_sizes log;
     struct object_settings object;
     struct value_cipher cipher;
+    const struct combine_driver *combine; /* borrowed; needed by a driver that calls combine_add() */
 };
 
 /** The end of a lease by both clocks, since the monotonic one stands still while the machine is suspended. */
@@ -146,6 +149,19 @@ struct starving {
     uint64_t keep_ns;       /* a sleep that begins before this time keeps the holds */
     uint64_t yield_end_ns;  /* from then on, its locks ignore holds; 0: none has yielded */
     uint64_t unreleased_id; /* 0: there is nothing to release */
+};
+
+/** The part of a call in a combined write (combine.h). */
+struct combining {
+    struct machine *leader; /* NULL: the call is in none */
+    struct machine *next;   /* follower */
+    machine_then_fn *then;  /* of the call's own step, whose operation stays in `step.op` */
+    bool is_alone;          /* full hosts have refused a combined write, so it takes part in no other */
+    /* Of the leader. All but the deadline are used only until the put is submitted. */
+    uint64_t deadline_ns;
+    struct slice value; /* counted */
+    struct machine *last_added;
+    unsigned added_count;
 };
 
 struct queue_state {
@@ -195,6 +211,7 @@ struct machine {
     unsigned conflict_count;
     unsigned poll_count;
     struct starving starving;
+    struct combining combining;
     bool is_canceled;
     bool is_aborted;
     bool cleans_up;       /* the steps go on after a cancellation */

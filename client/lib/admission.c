@@ -2,6 +2,7 @@
  * Which call of a handle submits its operation next.
  *
  * Calls that write the same key take turns, since they would only conflict. Correctness does not depend on that.
+ * The followers of a combined write stay among the calls that wait for the turn, so a conflict keeps their order.
  *
  * A handle has `inflight_max` tickets for any number of calls. A shard gets another ticket only while it has fewer than
  * are free, so a shard that is down holds at most half of them. Since many shards may be down together, a share of
@@ -94,6 +95,43 @@ void admission_leave_turn(struct handle_call *call)
     ring_insert(&call->turn_waiters, &next->turn_waiters);
     ring_remove(&call->turn_waiters);
 }
+
+/* ---------------------------------------------------------------- combined writes */
+
+void admission_combine(struct handle_call *call, struct client_op *op)
+{
+    if (op->kind != CLIENT_PUT || ring_is_empty(&call->turn_waiters))
+        return;
+    const struct machine_time time = calls_time();
+    for (struct ring *at = call->turn_waiters.next; at != &call->turn_waiters; at = at->next) {
+        struct handle_call *waiter = at->owner;
+        admission_extend(waiter);
+        if (!combine_add(&call->machine, &waiter->machine, time, op))
+            return;
+        if (waiter->due_ns && (!op->access.due_ns || waiter->due_ns < op->access.due_ns))
+            op->access.due_ns = waiter->due_ns;
+    }
+}
+
+static void make_ready(struct machine *follower)
+{
+    struct handle_call *call = handle_call_of(&follower->result);
+    admission_leave(call);
+    ring_insert(&call->client->calls->ready, &call->queued);
+}
+
+static void pass_ticket(struct machine *leader, struct machine *heir)
+{
+    struct handle_call *from = handle_call_of(&leader->result);
+    struct handle_call *to = handle_call_of(&heir->result);
+    struct call_slot *slot = &to->slots[heir->step.slot];
+    *slot = (struct call_slot){.call = to, .lane = from->slots[leader->step.slot].lane};
+    ticket_find(to->client, heir->runner.ids[heir->step.slot])->arg = slot;
+    ring_remove(&to->queued);
+    ring_insert(from->turn_waiters.next, &to->queued); /* even before a renewal */
+}
+
+const struct combine_driver admission_combine_driver = {.ended = make_ready, .handed_over = pass_ticket};
 
 /* ---------------------------------------------------------------- lanes */
 

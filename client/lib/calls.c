@@ -83,6 +83,7 @@ static void detach(struct handle_call *call)
 {
     struct areg_client *client = call->client;
     struct runner *runner = &call->machine.runner;
+    combine_leave(&call->machine);
     for (unsigned slot = 0; runner->running_slots >> slot && !hub_is_inherited(client); slot++) {
         if (runner_is_running(runner, slot)) {
             ticket_abandon(client, runner->ids[slot]);
@@ -174,6 +175,7 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
                                .is_as_stored = machine->transact || machine->object};
     submission->op.access.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
+    admission_combine(call, &submission->op);
     submission->error = ticket_try_register(call->client, submission->op, how, &submission->id, &submission->detail);
     if (!submission->error)
         admission_count(lane, 1);
@@ -231,7 +233,7 @@ static void set_timer(struct handle_call *call)
         timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_WATCH_LOOK_NS);
     else if (call->machine.step.kind == MACHINE_PAUSE)
         timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_LOOK_NS);
-    if (call->machine.step.kind == MACHINE_AWAIT || timer.due_ns == UINT64_MAX)
+    if ((call->machine.step.kind == MACHINE_AWAIT && !combine_is_leader(&call->machine)) || timer.due_ns == UINT64_MAX)
         timer_heap_remove(timers, &call->timer_place);
     else
         timer_heap_set(timers, &timer);
@@ -302,7 +304,7 @@ static void take_timer(struct handle_call *call, struct machine_time time)
         admission_leave(call);
         if (machine->step.kind == MACHINE_SUBMIT)
             machine_resume(machine, time, AREG_EUNAVAIL, "earlier calls of this client lasted until the timeout");
-        else if (machine->step.kind == MACHINE_SLEEP)
+        else if (machine->step.kind == MACHINE_SLEEP || combine_is_leader(machine))
             runner_wake(&machine->runner, NULL, time);
         calls_advance(call);
     }
@@ -464,6 +466,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
                                             .uses_pool = client->pool[0] != 0,
                                             .may_watch = true,
                                             .cipher = encryption_cipher(client),
+                                            .combine = &admission_combine_driver,
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
     call->due_ns = client->due_ns;

@@ -9,7 +9,7 @@
 #ifndef CLIENT_LIB_CALLS_H
 #define CLIENT_LIB_CALLS_H
 
-#include "client/call/machine.h"
+#include "client/call/combine.h"
 #include "client/lib/handle.h"
 #include "core/base/timer_heap.h"
 
@@ -165,6 +165,9 @@ bool admission_take_turn(struct handle_call *call);
 /** Whether a renewal or a release waits for the turn that this call has. */
 bool admission_delays_lease(const struct handle_call *call);
 void admission_leave_turn(struct handle_call *call);
+/** The call submits `op` now: add the changes of the calls that wait for its turn, as far as they combine. */
+void admission_combine(struct handle_call *call, struct client_op *op);
+extern const struct combine_driver admission_combine_driver;
 /** The lane in which the call may submit its operation now. NULL: the call is queued. */
 struct lane *admission_enter(struct handle_call *call);
 /** An operation of the lane has begun (+1) or ended (-1). */

@@ -3,7 +3,7 @@
  * head on the tag that was read. After a conflict, read the head again and repeat what is still needed.
  *
  * A put of unknown outcome can place the records at one position only, since it names its base. The append uses no
- * other base until it has seen that the put can never take effect (L1).
+ * other base until it has seen that its puts can never take effect (L1).
  */
 #include "client/log/machine.h"
 
@@ -27,9 +27,9 @@ static struct log_entry entry_of(const struct log_op *op, size_t index)
     return entry;
 }
 
-static void succeed(struct log_op *op)
+static void succeed(struct log_op *op, uint64_t first_position)
 {
-    op->cursor = op->append.put_position + op->request.record_count - 1;
+    op->cursor = first_position + op->request.record_count - 1;
     log_end(op, AREG_OK, NULL);
 }
 
@@ -89,6 +89,11 @@ static bool store_large(struct log_op *op)
 
 /* ---------------------------------------------------------------- before the put */
 
+static bool has_records_at(const struct log_op *op, const struct log_part *part, uint64_t position)
+{
+    return position > 0 && position <= log_part_last(part) && log_part_entry(part, position).id == op->append.first_id;
+}
+
 static bool settle_last_put(struct log_op *op)
 {
     const uint64_t position = op->append.put_position;
@@ -106,12 +111,15 @@ static bool settle_last_put(struct log_op *op)
         const struct log_part *part = log_need_part(op, position);
         if (!part)
             return false;
-        if (position <= log_part_last(part) && log_part_entry(part, position).id == op->append.first_id) {
-            succeed(op);
+        /* A combined put on the same base has the records later in the same part. */
+        const uint64_t found = has_records_at(op, part, position) ? position : op->append.joint_position;
+        if (has_records_at(op, part, found)) {
+            succeed(op, found);
             return false;
         }
     }
     op->may_have_effect = false;
+    op->append.joint_position = 0;
     return true;
 }
 
@@ -198,11 +206,36 @@ static void after_put(struct log_op *op, const struct log_outcome *outcome)
 {
     op->may_have_effect |= outcome->error == AREG_EMAYBE;
     if (outcome->error == AREG_OK)
-        succeed(op);
+        succeed(op, op->append.put_position);
     else if (outcome->error == AREG_ESTALE || outcome->error == AREG_EMAYBE)
         log_retry(op);
     else
         log_fail(op, outcome->error, NULL);
+}
+
+static size_t entries_bytes(const struct log_op *op)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < op->request.record_count; i++) {
+        const struct log_entry entry = entry_of(op, i);
+        bytes += log_entry_bytes(&entry);
+    }
+    return bytes;
+}
+
+/* A head with the append's records behind `kept`. No owner: no memory. */
+static struct slice encode_head(const struct log_op *op, struct log_header header, struct slice kept)
+{
+    const size_t more_bytes = entries_bytes(op);
+    header.count = (uint16_t)(header.count + op->request.record_count);
+    header.is_full |= kept.bytes + more_bytes > op->request.part_bytes;
+    struct bytes_writer writer;
+    const struct slice value = log_encode(&header, kept, more_bytes, &writer);
+    for (size_t i = 0; value.owner && i < op->request.record_count; i++) {
+        const struct log_entry entry = entry_of(op, i);
+        log_entry_put(&writer, &entry);
+    }
+    return value;
 }
 
 static void put_head(struct log_op *op)
@@ -214,29 +247,75 @@ static void put_head(struct log_op *op)
     if (header.is_full) {
         header.number++;
         header.count = 0;
+        header.is_full = false;
     }
     op->append.put_position = log_position(header.number, header.count + 1u);
     op->append.put_base = op->head_tag;
-    size_t more_bytes = 0;
-    for (size_t i = 0; i < op->request.record_count; i++) {
-        const struct log_entry entry = entry_of(op, i);
-        more_bytes += log_entry_bytes(&entry);
-        header.count++;
-    }
-    header.is_full = kept.bytes + more_bytes > op->request.part_bytes;
-    struct bytes_writer writer;
-    const struct slice value = log_encode(&header, kept, more_bytes, &writer);
-    for (size_t i = 0; value.owner && i < op->request.record_count; i++) {
-        const struct log_entry entry = entry_of(op, i);
-        log_entry_put(&writer, &entry);
-    }
-    log_put(op, op->request.name, value, op->head_tag, after_put);
+    log_put(op, op->request.name, encode_head(op, header, kept), op->head_tag, after_put);
 }
 
 void log_append_advance(struct log_op *op)
 {
     if (settle_last_put(op) && check_condition(op) && store_large(op) && seal_head(op))
         put_head(op);
+}
+
+/* ---------------------------------------------------------------- in the put of another append */
+
+static bool has_large_record(const struct log_op *op)
+{
+    for (size_t i = 0; i < op->request.record_count; i++)
+        if (op->request.records[i].data_bytes > op->request.inline_bytes_max)
+            return true;
+    return false;
+}
+
+/* Whether this head alone shows that the append's conditions hold. */
+static bool meets_conditions(const struct log_request *request, const struct log_part *head)
+{
+    const uint64_t after = request->position;
+    if (request->log_id != 0 && request->log_id != head->header.log_id)
+        return false;
+    if (!request->is_conditional || PLANTED(PLANT_FOLLOWER_IGNORES_CONDITION))
+        return true;
+    if (after > log_part_last(head) || log_part_of(after) < head->header.number || after < head->header.trimmed)
+        return false;
+    for (uint64_t position = after + 1; position <= log_part_last(head); position++) {
+        const struct log_entry entry = log_part_entry(head, position);
+        if (log_entry_matches(&entry, request->tag))
+            return false;
+    }
+    return true;
+}
+
+static bool has_room(const struct log_op *op, const struct log_joint *joint, const struct log_part *head)
+{
+    if (!head->header.is_full)
+        return true;
+    return joint->may_overfill &&
+           head->entries.bytes + entries_bytes(op) <= (size_t)LOG_OVERFILL_FACTOR * op->request.part_bytes;
+}
+
+struct slice log_op_join(const struct log_op *op, struct log_joint *joint)
+{
+    struct log_part head;
+    struct slice next = {0};
+    if (log_op_result(op) || op->may_have_effect || has_large_record(op) ||
+        log_part_init(&head, joint->head) != AREG_OK)
+        return next;
+    if (has_room(op, joint, &head) && meets_conditions(&op->request, &head))
+        next = encode_head(op, head.header, head.entries);
+    joint->log_id = head.header.log_id;
+    joint->position = log_part_last(&head) + op->request.record_count;
+    log_part_fini(&head);
+    return next;
+}
+
+void log_op_doubt(struct log_op *op, const struct log_joint *joint)
+{
+    op->may_have_effect = true;
+    op->append.put_position = op->append.joint_position = joint->position + 1 - op->request.record_count;
+    op->append.put_base = joint->base;
 }
 
 /* ---------------------------------------------------------------- beginning */

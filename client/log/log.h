@@ -21,6 +21,8 @@
 enum {
     /* A part with more than this is full. Every append sends the open part, and every full part costs a register. */
     LOG_PART_BYTES = 32 << 10,
+    /* Combined appends add to a full head until it has so many times that size. */
+    LOG_OVERFILL_FACTOR = 2,
     /* A record with more data than this gets a register of its own. */
     LOG_INLINE_BYTES_MAX = 4 << 10,
     LOG_DETAIL_BYTES = 256,
@@ -60,6 +62,16 @@ struct log_result {
     struct tag head_tag; /* NEXT: there are no new records while the register `name` has this tag */
 };
 
+/** The records of an append in the put of another one (client/call/combine.h). */
+struct log_joint {
+    struct slice head; /* that the other append is about to put; borrowed by log_op_join() */
+    struct tag base;   /* of that put */
+    bool may_overfill; /* only if `head` differs from the stored one, since a stored full head never changes */
+    /* From log_op_join(). */
+    uint64_t log_id;
+    uint64_t position; /* of the last record */
+};
+
 struct log_op;
 
 /** NULL without memory. An invalid request has its result at once. */
@@ -80,5 +92,13 @@ const struct log_found *log_op_found(const struct log_op *op);
 void log_op_continue(struct log_op *op);
 /** Fail in a pause or at a record. An append may still hand out deletes of its large records. */
 void log_op_stop(struct log_op *op, enum areg_error error);
+
+/**
+ * For an append that is at its first read: the counted head with its records. The append stays as it is. No owner: it
+ * needs other registers, or its condition may fail, or the head has no room.
+ */
+struct slice log_op_join(const struct log_op *op, struct log_joint *joint);
+/** The put of that head had an unknown outcome. The append will look for its records. */
+void log_op_doubt(struct log_op *op, const struct log_joint *joint);
 
 #endif

@@ -44,7 +44,8 @@ struct log_append {
     uint64_t taken_count;  /* one above the last part whose register turned out to lack the head's records */
     uint64_t put_position; /* of the first record, in the last put of the head */
     struct tag put_base;
-    enum areg_error error; /* the outcome, while the large records of a failed append are deleted */
+    uint64_t joint_position; /* likewise, in a combined put of unknown outcome on that base; 0: there is none */
+    enum areg_error error;   /* the outcome, while the large records of a failed append are deleted */
     const char *detail;
 };
 

@@ -178,6 +178,14 @@ void runner_cancel(struct runner *runner, struct client *engine, uint64_t now_ns
     }
 }
 
+void runner_hand_over(struct runner *from, unsigned from_slot, struct runner *to, unsigned to_slot)
+{
+    CHECK(runner_is_running(from, from_slot) && !runner_is_running(to, to_slot));
+    from->running_slots &= ~(UINT64_C(1) << from_slot);
+    to->running_slots |= UINT64_C(1) << to_slot;
+    to->ids[to_slot] = from->ids[from_slot];
+}
+
 void runner_forget(struct runner *runner)
 {
     runner->running_slots = 0;

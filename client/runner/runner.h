@@ -77,6 +77,8 @@ void runner_take_slot(struct runner *runner, struct machine_time time, unsigned 
 
 /** Cancel the running operations. Their outcomes come as usual. The driver's `cancel` needs no `engine`. */
 void runner_cancel(struct runner *runner, struct client *engine, uint64_t now_ns);
+/** Let another machine of the same driver take the outcome of a running operation. */
+void runner_hand_over(struct runner *from, unsigned from_slot, struct runner *to, unsigned to_slot);
 /** The driver has abandoned the running operations: no outcomes will come. */
 void runner_forget(struct runner *runner);
 

@@ -85,6 +85,8 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
     print_outcomes("cas", &counts->conditional, to);
     if (counts->calls.ok > 0)
         print_outcomes("calls", &counts->calls, to);
+    if (counts->followers > 0)
+        fprintf(to, "          added to a combined write %" PRIu64 "\n", counts->followers);
     if (counts->timed.ok > 0)
         print_outcomes("ttl", &counts->timed, to);
     if (counts->txn_runs > 0) {
@@ -315,6 +317,7 @@ static void print_decided_json(struct json_writer *json, const struct sim_decide
     json_uint(json, "operations", counts->op_count);
     print_outcomes_json(json, "cas", &counts->conditional);
     print_outcomes_json(json, "calls", &counts->calls);
+    json_uint(json, "followers", counts->followers);
     json_uint(json, "leases", counts->leases);
     print_outcomes_json(json, "ttl", &counts->timed);
     json_uint(json, "ttl_runs", counts->timed_runs);

@@ -1,5 +1,6 @@
 #include "sim/subjects/calls.h"
 
+#include "client/call/combine.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -18,12 +19,21 @@ static const struct call_subject *const subjects[] = {&subject_log,     &subject
                                                       &subject_counter, &subject_names, &subject_election};
 enum { SUBJECT_COUNT = sizeof subjects / sizeof subjects[0] };
 
+/** The calls of a client that write one key, in the order of their beginning. The first one has the turn. */
+struct turns {
+    unsigned count; /* 0: the client has no extra calls */
+    struct sim_call *calls[1 + SIM_EXTRA_CALL_MAX];
+    unsigned used_index;
+    uint64_t last_result; /* the position, id or sum of the last one that has succeeded */
+};
+
 struct sim_calls {
     unsigned used_count; /* the subjects of this run */
     const struct call_subject *used[SUBJECT_COUNT + 1];
     void *states[SUBJECT_COUNT + 1];
-    unsigned read_count;                    /* of these, by calls_read_next() */
-    struct sim_call of[2 * SIM_CLIENT_MAX]; /* by client; then their inner calls */
+    unsigned read_count; /* of these, by calls_read_next() */
+    struct turns turns[SIM_CLIENT_MAX];
+    struct sim_call of[SIM_CLIENT_CALL_MAX * SIM_CLIENT_MAX]; /* by client; then their inner and their extra calls */
 };
 
 void *calls_allocate(size_t bytes)
@@ -84,19 +94,88 @@ void calls_free(struct sim_calls *calls)
     for (unsigned i = 0; calls && i < 2 * SIM_CLIENT_MAX; i++)
         if (calls->of[i].subject)
             machine_fini(&calls->of[i].machine);
+    for (unsigned i = 0; calls && i < SIM_CLIENT_MAX; i++)
+        for (unsigned j = 0; j < calls->turns[i].count; j++)
+            if (calls->turns[i].calls[j]->is_extra)
+                machine_fini(&calls->turns[i].calls[j]->machine);
     for (unsigned i = 0; calls && i < calls->used_count; i++)
         if (i + 1 == calls->used_count || calls->states[i] != calls->states[i + 1])
             free(calls->states[i]);
     free(calls);
 }
 
-/* NULL: the process runs no call. */
+/* The call that may submit operations. NULL: the process runs no call. */
 static struct sim_call *call_of(const struct sim *sim, uint32_t client_index)
 {
-    if (!sim->calls || process_role(sim, client_index) != ROLE_CLIENT || !sim->calls->of[client_index].subject)
+    if (!sim->calls || process_role(sim, client_index) != ROLE_CLIENT)
+        return NULL;
+    if (sim->calls->turns[client_index].count > 0)
+        return sim->calls->turns[client_index].calls[0];
+    if (!sim->calls->of[client_index].subject)
         return NULL;
     struct sim_call *inner = &sim->calls->of[SIM_CLIENT_MAX + client_index];
     return inner->subject ? inner : &sim->calls->of[client_index];
+}
+
+/* ---------------------------------------------------------------- turns */
+
+static void note_ended(struct machine *follower)
+{
+    (void)follower; /* calls_step() looks at all calls. */
+}
+
+static void pass_operation(struct machine *leader, struct machine *heir)
+{
+    ((struct sim_call *)heir)->key_indexes[heir->step.slot] =
+        ((struct sim_call *)leader)->key_indexes[leader->step.slot];
+}
+
+static const struct combine_driver combine_driver = {.ended = note_ended, .handed_over = pass_operation};
+
+/* Random limits alone would seldom end a call during a combined write. */
+static void cancel_some(struct sim *sim, const struct turns *turns, unsigned count)
+{
+    const uint64_t round_ns = 2 * sim->weather.delay_max_ns + MS;
+    for (unsigned i = 0; i < count; i++)
+        if (random_below(&sim->random, 8) == 0)
+            turns->calls[i]->cancel_ns =
+                process_now(sim, turns->calls[i]->client_index) + draw_scale(sim, US, 2 * round_ns);
+}
+
+static void combine(struct sim *sim, struct sim_call *leader, struct client_op *op)
+{
+    const struct turns *turns = &sim->calls->turns[leader->client_index];
+    const struct machine_time time = calls_now(sim, leader->client_index);
+    unsigned count = 1;
+    while (count < turns->count && combine_add(&leader->machine, &turns->calls[count]->machine, time, op))
+        count++;
+    sim->report->decided.followers += count - 1;
+    if (count > 1)
+        cancel_some(sim, turns, count);
+}
+
+static void check_order(struct sim *sim, struct turns *turns, const struct sim_call *call)
+{
+    const struct areg_call *result = &call->machine.result;
+    const enum areg_call_kind kind = call->machine.request.kind;
+    const uint64_t own = kind == AREG_CALL_LOG_APPEND   ? result->position
+                         : kind == AREG_CALL_QUEUE_PUSH ? result->id
+                                                        : (uint64_t)result->sum;
+    if (own <= turns->last_result)
+        broken(sim, "order", "a call (%s) took effect before an earlier one of its client", call->machine.kind->name);
+    turns->last_result = own;
+}
+
+static void leave_turns(struct sim *sim, struct sim_call *call)
+{
+    struct turns *turns = &sim->calls->turns[call->client_index];
+    unsigned kept_count = 0;
+    if (turns->count > 0 && !call->machine.result.error)
+        check_order(sim, turns, call);
+    for (unsigned i = 0; i < turns->count; i++)
+        if (turns->calls[i] != call)
+            turns->calls[kept_count++] = turns->calls[i];
+    turns->count = kept_count;
 }
 
 /* ---------------------------------------------------------------- time */
@@ -159,6 +238,8 @@ static void end_call(struct sim *sim, struct sim_call *call)
         check_outcome(sim, call);
     if (!sim->objects)
         workload_count(&sim->report->decided.calls, result->error);
+    leave_turns(sim, call);
+    combine_leave(&call->machine);
     cancel_operations(sim, call); /* A listing may fail while it has others. */
     machine_close_watch(&call->machine, sim->clients[call->client_index].engine);
     machine_fini(&call->machine);
@@ -221,7 +302,8 @@ static bool submit_with_faults(struct runner *runner, struct client *engine, str
     (void)engine;
     struct sim *sim = runner->driver.arg;
     struct sim_call *call = runner->machine;
-    const struct client_op *op = &submission->op;
+    struct client_op *op = &submission->op;
+    combine(sim, call, op);
     const uint64_t delay_ns = sim->objects ? objects_strike(sim, call) : transactions_strike(sim, call);
     if (delay_ns == 0) {
         submission->id = submit(sim, call, *op, submission->slot);
@@ -267,10 +349,14 @@ static bool take_step(struct sim *sim, struct sim_call *call)
         cancel(sim, call);
     } else if (kind == MACHINE_DONE) {
         end_call(sim, call);
-        if (call->is_inner)
+        if (call->is_inner || call_of(sim, call->client_index))
             return true;
         workload_think(sim, call->client_index);
         return false;
+    } else if (kind == MACHINE_SUBMIT && call != call_of(sim, call->client_index)) {
+        if (time.now_ns < machine->step.until_ns)
+            return false;
+        machine_resume(machine, time, AREG_EUNAVAIL, "earlier calls of this client lasted until the timeout");
     } else if (kind == MACHINE_SUBMIT) {
         return runner_submit(&machine->runner, engine, time);
     } else if (call->late.until_ns && time.now_ns >= call->late.until_ns) {
@@ -284,9 +370,27 @@ static bool take_step(struct sim *sim, struct sim_call *call)
     return true;
 }
 
+/* Calls that have ended leave first, so that the others find their places in the order of the turns. */
+static bool take_any_step(struct sim *sim, uint32_t client_index)
+{
+    struct sim_call *first = call_of(sim, client_index);
+    if (!first)
+        return false;
+    const struct turns *turns = &sim->calls->turns[client_index];
+    for (unsigned i = 0; i < turns->count; i++)
+        if (turns->calls[i]->machine.step.kind == MACHINE_DONE)
+            return take_step(sim, turns->calls[i]);
+    if (take_step(sim, first))
+        return true;
+    for (unsigned i = 1; i < turns->count; i++)
+        if (take_step(sim, turns->calls[i]))
+            return true;
+    return false;
+}
+
 void calls_step(struct sim *sim, uint32_t client_index)
 {
-    for (struct sim_call *call; (call = call_of(sim, client_index)) && take_step(sim, call);)
+    while (take_any_step(sim, client_index))
         continue;
 }
 
@@ -295,10 +399,15 @@ uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index)
     const struct sim_call *call = call_of(sim, client_index);
     if (!call)
         return UINT64_MAX;
-    const uint64_t wake_ns = u64_min(call->cancel_ns, call->late.until_ns ? call->late.until_ns : UINT64_MAX);
+    const struct turns *turns = &sim->calls->turns[client_index];
+    uint64_t wake_ns = u64_min(call->cancel_ns, call->late.until_ns ? call->late.until_ns : UINT64_MAX);
+    for (unsigned i = 1; i < turns->count; i++)
+        wake_ns = u64_min(wake_ns, u64_min(turns->calls[i]->cancel_ns, turns->calls[i]->machine.step.until_ns));
     const bool is_idle = call->machine.step.kind == MACHINE_PAUSE && call->idle_until_ns;
     return u64_min(wake_ns, is_idle ? call->idle_until_ns : runner_wake_ns(&call->machine.runner));
 }
+
+static void begin_extra_call(struct sim *sim, uint32_t client_index);
 
 void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done)
 {
@@ -320,6 +429,12 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     if (call->subject == &subject_orders && call_is_txn(call->machine.request.kind) && done->kind == CLIENT_PUT &&
         !done->error && !sim->nemesis.is_over && random_below(&sim->random, 24) == 0)
         done->error = AREG_EMAYBE;
+    if (combine_is_leader(&call->machine) && (!done->error || done->error == AREG_ESTALE) && !sim->nemesis.is_over &&
+        random_below(&sim->random, 12) == 0)
+        done->error = AREG_EMAYBE;
+    /* A call may join a write whose read is older than the call. */
+    if (sim->calls->turns[client_index].count > 0 && sim->is_submitting && random_below(&sim->random, 6) == 0)
+        begin_extra_call(sim, client_index);
     /* A transaction or a stream has several puts at once, so its last step need not be this one. */
     if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE) &&
         !call_is_txn(call->machine.request.kind) && !sim->objects)
@@ -393,27 +508,62 @@ void calls_begin_given(struct sim *sim, uint32_t client_index, const struct call
     process_drain(sim, client_index);
 }
 
-static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_index, bool is_final)
+/* `call` has its client, its index and its flags. */
+static bool start_drawn(struct sim *sim, struct sim_call *call, unsigned used_index)
 {
     struct sim_calls *calls = sim->calls;
-    struct sim_call *call = &calls->of[client_index];
-    *call = (struct sim_call){.state = calls->states[used_index],
-                              .client_index = client_index,
-                              .begin_ns = sim->now_ns,
-                              .begin = calls_now(sim, client_index),
-                              .cancel_ns = UINT64_MAX,
-                              .is_final = is_final};
+    call->state = calls->states[used_index];
+    call->begin_ns = sim->now_ns;
+    call->begin = calls_now(sim, call->client_index);
+    call->cancel_ns = UINT64_MAX;
     struct areg_call_request request = {.count_max = (uint32_t)draw_scale(sim, 1, 16)};
-    struct machine_options options = {.timeout_ms = is_final ? AREG_FOREVER : TIMEOUT_MS,
+    struct machine_options options = {.timeout_ms = call->is_final ? AREG_FOREVER : TIMEOUT_MS,
                                       .may_watch = true,
-                                      .random_seed = random_next(&sim->random)};
+                                      .random_seed = random_next(&sim->random),
+                                      .combine = &combine_driver};
     options.holds_at_once = sim->options.has_early_holds && random_below(&sim->random, 2);
-    const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
+    const bool reads_only = call->is_final || sim->clients[call->client_index].access.grant.role == ROLE_READ;
     if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))
         return false;
     call->subject = calls->used[used_index];
     start(sim, call, &request, &options);
     sim->report->op_count++;
+    return true;
+}
+
+static void begin_extra_call(struct sim *sim, uint32_t client_index)
+{
+    struct turns *turns = &sim->calls->turns[client_index];
+    uint32_t index = 2 * SIM_CLIENT_MAX + client_index;
+    while (index < SIM_CLIENT_CALL_MAX * SIM_CLIENT_MAX && sim->calls->of[index].subject)
+        index += SIM_CLIENT_MAX;
+    if (index >= SIM_CLIENT_CALL_MAX * SIM_CLIENT_MAX || sim->report->op_count >= sim->op_count_max)
+        return;
+    struct sim_call *call = &sim->calls->of[index];
+    *call = (struct sim_call){.client_index = client_index, .index = index, .is_extra = true};
+    if (start_drawn(sim, call, turns->used_index))
+        turns->calls[turns->count++] = call;
+}
+
+/* In half of the runs, and then for half of the calls that combine. */
+static bool gets_extra_calls(struct sim *sim, const struct sim_call *call)
+{
+    const struct machine *machine = &call->machine;
+    return sim->options.seed / 2 % 2 == 1 && !call->is_final && call->subject != &subject_orders &&
+           (machine->kind->traits & CALL_COMBINES) && machine->step.needs_turn && random_below(&sim->random, 2);
+}
+
+static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_index, bool is_final)
+{
+    struct sim_call *call = &sim->calls->of[client_index];
+    *call = (struct sim_call){.client_index = client_index, .index = client_index, .is_final = is_final};
+    if (!start_drawn(sim, call, used_index))
+        return false;
+    if (gets_extra_calls(sim, call)) {
+        sim->calls->turns[client_index] = (struct turns){.count = 1, .calls = {call}, .used_index = used_index};
+        for (uint64_t count = draw_between(sim, 1, SIM_EXTRA_CALL_MAX); count > 0; count--)
+            begin_extra_call(sim, client_index);
+    }
     process_drain(sim, client_index);
     return true;
 }

@@ -1,5 +1,6 @@
 /*
- * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
+ * Runs the calls of client/call/ as libareg does, with random limits and cancellations. A client has one at a time,
+ * except for appends, pushes and increments: several of these wait for their turn on one key, and combine.
  * A *subject* chooses the calls on some registers and checks their results: see leases.c, elections.c,
  * updates.c, logs.c, transactions.c, orders.c and objects.c.
  */
@@ -10,11 +11,15 @@
 
 struct sim;
 
+/* The calls of one client: the first one, one inside it, and the *extra* calls that wait for the turn on its key. */
+enum { SIM_EXTRA_CALL_MAX = 3, SIM_CLIENT_CALL_MAX = 2 + SIM_EXTRA_CALL_MAX };
+
 struct sim_call {
     struct machine machine;             /* first, so that its runner leads here */
     const struct call_subject *subject; /* NULL: no call is running */
     void *state;                        /* of the subject */
     uint32_t client_index;
+    uint32_t index;                           /* among the running calls of all clients */
     uint64_t begin_ns;                        /* by the true clock */
     struct machine_time begin;                /* by its client's clock, like `cancel_ns` */
     uint64_t cancel_ns;                       /* UINT64_MAX: never, or already */
@@ -30,6 +35,7 @@ struct sim_call {
     bool is_canceled;
     bool is_final;       /* it has no random limits or cancellations, like the reads at the end of the run */
     bool is_inner;       /* it runs while another call of its client is paused */
+    bool is_extra;       /* it must be an append, a push or an increment that writes */
     bool leaves;         /* a paused transaction does not commit */
     bool is_lost;        /* its client died; the result is AREG_EMAYBE */
     bool has_met_loss;   /* one of its operations has found a value lost, for a good reason */

@@ -18,6 +18,7 @@ struct sim_job {
     bool has_failed;       /* its push has no effect */
     unsigned finish_count; /* calls that are running, or may have had effect */
     unsigned take_count;
+    uint8_t data[JOB_BYTES_MAX];
 };
 
 /** What a client believes. */
@@ -30,8 +31,6 @@ struct holder {
     const struct lease_end *kept_end; /* instead of `end`, while a keep runs */
     uint64_t overtaken_ns;            /* when another client got the lease; 0: never */
     /* Of its running call. */
-    uint32_t pushed_job;
-    uint8_t data[JOB_BYTES_MAX];
     uint8_t listed[JOB_MAX]; /* how often it has shown each job */
     bool has_pages;
     uint64_t token_floor;
@@ -239,9 +238,11 @@ static void check(struct sim *sim, struct sim_call *call)
         holder->end = call->machine.lease;
         holder->kept_end = NULL;
     } else if (kind == AREG_CALL_QUEUE_PUSH) {
-        leases->jobs[holder->pushed_job].id = call->machine.result.id;
-        leases->jobs[holder->pushed_job].pushed_ns = error ? 0 : sim->now_ns;
-        leases->jobs[holder->pushed_job].has_failed = error && error != AREG_EMAYBE;
+        uint32_t index;
+        memcpy(&index, call->machine.request.data, sizeof index);
+        leases->jobs[index].id = call->machine.result.id;
+        leases->jobs[index].pushed_ns = error ? 0 : sim->now_ns;
+        leases->jobs[index].has_failed = error && error != AREG_EMAYBE;
     } else if (kind == AREG_CALL_QUEUE_FINISH) {
         check_finish(sim, &leases->jobs[holder->job], error);
     } else if (kind == AREG_CALL_QUEUE_RELEASE && !error) {
@@ -261,14 +262,13 @@ static uint32_t draw_delay_ms(struct sim *sim)
 static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_call_request *request)
 {
     struct leases *leases = call->state;
-    struct holder *holder = &leases->holders[call->client_index];
-    holder->pushed_job = leases->job_count++;
+    const uint32_t index = leases->job_count++;
     const bool makes_long = leases->part_bytes && random_below(&sim->random, 3);
     request->kind = makes_long ? AREG_CALL_QUEUE_PUSH_LONG : AREG_CALL_QUEUE_PUSH;
-    request->data = memcpy(holder->data, &holder->pushed_job, sizeof holder->pushed_job);
-    request->data_bytes = job_bytes(leases, holder->pushed_job);
+    request->data = memcpy(leases->jobs[index].data, &index, sizeof index);
+    request->data_bytes = job_bytes(leases, index);
     request->delay_ms = makes_long ? 0 : draw_delay_ms(sim);
-    leases->jobs[holder->pushed_job].due_wall_ms = call->begin.wall_ms + request->delay_ms;
+    leases->jobs[index].due_wall_ms = call->begin.wall_ms + request->delay_ms;
 }
 
 /* A holder goes on after its lease has ended, as a slow one does. */
@@ -310,6 +310,12 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     memset(holder->listed, 0, sizeof holder->listed);
     options->log = (struct log_sizes){leases->part_bytes, JOB_BYTES_MAX - 400};
     request->key = leases->is_queue ? "queue" : "lock";
+    if (call->is_extra) {
+        if (leases->job_count == JOB_MAX)
+            return false;
+        draw_push(sim, call, request);
+        return true;
+    }
     if (reads_only || (leases->is_queue && dice == 0)) {
         request->kind = AREG_CALL_QUEUE_LIST;
         return leases->is_queue;

@@ -31,7 +31,7 @@ struct record_content {
     uint64_t words[DATA_WORD_MAX];
 };
 
-/** A client's call on the log. */
+/** A call on the log. */
 struct log_call {
     struct areg_call_request request;
     uint64_t floor;   /* `last` of the log when it began */
@@ -50,7 +50,7 @@ struct sim_logs {
     uint64_t trim_done;  /* records below this must be gone */
     uint32_t append_count;
     struct sim_append appends[APPEND_MAX];
-    struct log_call calls[SIM_CLIENT_MAX];
+    struct log_call calls[SIM_CLIENT_CALL_MAX * SIM_CLIENT_MAX];
     struct areg_log_cursor followers[SIM_CLIENT_MAX]; /* where the last forward read has ended */
 };
 
@@ -58,8 +58,8 @@ static void *create(struct sim *sim)
 {
     struct sim_logs *logs = calls_allocate(sizeof *logs);
     logs->part_bytes = (uint32_t)draw_scale(sim, 64, 2048);
-    /* A host must be able to receive the largest head: twice this size, and one more batch. */
-    calls_expect_value(sim, 2 * logs->part_bytes + 1024);
+    /* A host must be able to receive the largest head: twice this size, and a batch of each call. */
+    calls_expect_value(sim, 2 * logs->part_bytes + 2048);
     logs->has_trims = random_below(&sim->random, 2);
     return sim->logs = logs;
 }
@@ -191,7 +191,7 @@ static bool may_be_stale(const struct sim_logs *logs, const struct log_call *cal
 
 static void check_failure(struct sim *sim, const struct sim_call *running)
 {
-    const struct log_call *call = &sim->logs->calls[running->client_index];
+    const struct log_call *call = &sim->logs->calls[running->index];
     const enum areg_error error = running->machine.result.error;
     const bool is_late = calls_is_late(sim, running) || running->is_canceled;
     const bool is_write = call->append || call->request.kind == AREG_CALL_LOG_TRIM;
@@ -239,7 +239,7 @@ static void check_success(struct sim *sim, const struct log_call *call, const st
 /* Also after an error, a follower continues exactly behind the records that it has got. */
 static void check_resumption(struct sim *sim, const struct sim_call *running)
 {
-    const struct log_call *call = &sim->logs->calls[running->client_index];
+    const struct log_call *call = &sim->logs->calls[running->index];
     const struct areg_call *result = &running->machine.result;
     if (result->position > 0)
         check_gap(sim, call, call->cursor, result->position - 1);
@@ -251,7 +251,7 @@ static void check_resumption(struct sim *sim, const struct sim_call *running)
 
 static void check(struct sim *sim, struct sim_call *running)
 {
-    struct log_call *call = &sim->logs->calls[running->client_index];
+    struct log_call *call = &sim->logs->calls[running->index];
     const struct areg_call *result = &running->machine.result;
     for (size_t i = 0; i < result->count && !running->is_lost; i++)
         check_record(sim, call, &result->records[i]);
@@ -313,11 +313,15 @@ static bool draw(struct sim *sim, const struct sim_call *running, bool reads_onl
                  struct machine_options *options)
 {
     struct sim_logs *logs = sim->logs;
-    struct log_call *call = &logs->calls[running->client_index];
+    struct log_call *call = &logs->calls[running->index];
+    if (running->is_extra && logs->append_count == APPEND_MAX)
+        return false;
     *call = (struct log_call){.floor = logs->last, .trimmed = logs->trim_done};
     options->log = (struct log_sizes){logs->part_bytes << random_below(&sim->random, 2), INLINE_BYTES};
     request->key = "log";
-    request->kind = running->is_final ? AREG_CALL_LOG_NEXT : draw_kind(sim, reads_only);
+    request->kind = running->is_final   ? AREG_CALL_LOG_NEXT
+                    : running->is_extra ? AREG_CALL_LOG_APPEND
+                                        : draw_kind(sim, reads_only);
     request->position = running->is_final ? 0 : draw_position(sim);
     request->tag = running->is_final ? 0 : random_below(&sim->random, TAG_MAX + 1);
     if (request->kind == AREG_CALL_LOG_APPEND)

@@ -12,7 +12,7 @@ struct counter {
     int64_t low;  /* acknowledged increments */
     int64_t high; /* also those that are running, or have an unknown outcome */
     int64_t seen; /* the largest sum in a result */
-    int64_t floors[SIM_CLIENT_MAX];
+    int64_t floors[SIM_CLIENT_CALL_MAX * SIM_CLIENT_MAX];
     int64_t updated_sums[SIM_CLIENT_MAX];
 };
 
@@ -29,11 +29,11 @@ static bool draw_increment(struct sim *sim, const struct sim_call *call, bool re
     (void)options;
     struct counter *counter = call->state;
     request->key = "counter";
-    request->delta = !reads_only && random_below(&sim->random, 4);
-    request->kind = request->delta && random_below(&sim->random, 2) ? AREG_CALL_UPDATE : AREG_CALL_INCREMENT;
+    request->delta = call->is_extra || (!reads_only && random_below(&sim->random, 4));
+    const bool is_update = request->delta && !call->is_extra && random_below(&sim->random, 2);
+    request->kind = is_update ? AREG_CALL_UPDATE : AREG_CALL_INCREMENT;
     counter->high += request->delta;
-    counter->floors[call->client_index] =
-        (counter->low > counter->seen ? counter->low : counter->seen) + request->delta;
+    counter->floors[call->index] = (counter->low > counter->seen ? counter->low : counter->seen) + request->delta;
     return true;
 }
 
@@ -51,7 +51,7 @@ static void check_counter(struct sim *sim, struct sim_call *call)
     struct counter *counter = call->state;
     const struct areg_call *result = &call->machine.result;
     const struct areg_call_request *request = &call->machine.request;
-    const int64_t floor = counter->floors[call->client_index];
+    const int64_t floor = counter->floors[call->index];
     const int64_t sum = request->kind == AREG_CALL_UPDATE ? counter->updated_sums[call->client_index] : result->sum;
     if (result->state == AREG_CALL_PAUSED) {
         answer_update(call, &counter->updated_sums[call->client_index]);

@@ -119,6 +119,7 @@ cluster_test(scan smoke NO_SANITIZER)
 cluster_test(scripts suite LONG_WITH_SANITIZER)
 
 # coordination/
+cluster_test(combining suite BUSY NO_SANITIZER)
 cluster_test(coordination smoke BUSY NO_SANITIZER)
 cluster_more(coordination long ALONE BUILD release ENVIRONMENT AREG_TEST_ROUNDS=100)
 cluster_test(expiry smoke NO_SANITIZER)

@@ -27,6 +27,7 @@ struct log_reader {
     bool has_delivered;
     bool has_failed;              /* since the last success: later failures, such as the deadline, follow from it */
     char cause[LOG_DETAIL_BYTES]; /* why the last lost register could not be read */
+    struct log_joint joint;       /* of an append's last combined write */
     struct areg_record *records;
     struct held_record *held;
     size_t record_room;
@@ -274,6 +275,25 @@ void logs_begin(struct machine *machine)
     };
     machine->step.needs_turn = is_append;
     run_op(machine);
+}
+
+/* The leader has added records, so a full head is new, and nobody has sealed it. */
+void combine_append(struct edit *edit)
+{
+    struct log_reader *log = edit->machine->log;
+    log->joint = (struct log_joint){.head = edit->value, .base = edit->tag, .may_overfill = true};
+    edit->next = log_op_join(log->op, &log->joint);
+}
+
+void logs_take_combined(struct machine *machine, const struct machine_outcome *outcome)
+{
+    const struct log_joint *joint = &machine->log->joint;
+    if (outcome->error) {
+        note_failure(machine, outcome->error, outcome->detail);
+        log_op_doubt(machine->log->op, joint);
+    } else {
+        end_op(machine, &(struct log_result){.log_id = joint->log_id, .position = joint->position});
+    }
 }
 
 void logs_fini(struct machine *machine)

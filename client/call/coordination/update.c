@@ -239,6 +239,19 @@ void update_begin(struct machine *machine)
                    after_read);
 }
 
+/* ---------------------------------------------------------------- as a follower */
+
+void combine_edit(struct edit *edit)
+{
+    if (edit->machine->kind->family->edit(edit) != AREG_OK)
+        slice_unref(&edit->next);
+}
+
+void update_take_combined(struct machine *machine, const struct machine_outcome *outcome)
+{
+    end_try(machine, outcome->error, outcome->error ? outcome->detail : "");
+}
+
 /* ---------------------------------------------------------------- creates */
 
 static void after_create_pause(struct machine *machine, const struct machine_outcome *outcome)

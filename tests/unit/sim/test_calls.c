@@ -10,10 +10,8 @@
 
 /* The average number of seeds needed to find each bug, rounded up generously. */
 static const unsigned seeds_needed[PLANT_COUNT] = {
-    [PLANT_LEASE_FROM_REPLY] = 12,
-    [PLANT_CANCEL_KEEPS_LEASE] = 3,
-    [PLANT_LIST_BY_DIGEST] = 25,
-    [PLANT_EMPTY_PAGE_ENDS] = 3,
+    [PLANT_LEASE_FROM_REPLY] = 12,           [PLANT_CANCEL_KEEPS_LEASE] = 3, [PLANT_FOLLOWER_LEAVES_UNWRITTEN] = 12,
+    [PLANT_FOLLOWER_IGNORES_CONDITION] = 12, [PLANT_LIST_BY_DIGEST] = 25,    [PLANT_EMPTY_PAGE_ENDS] = 3,
 };
 
 static struct sim_options options_with_calls(void)

@@ -44,12 +44,9 @@ static void calls_that_change_one_key_take_turns(void **state)
     enum { CALL_COUNT = 200 };
     struct areg_call *calls[CALL_COUNT];
     for (unsigned i = 0; i < CALL_COUNT; i++)
-        calls[i] = BEGIN(INCREMENT, "n", .delta = 1);
-    for (unsigned i = 0; i < CALL_COUNT; i++) {
-        assert_ok(await(calls[i]));
-        assert_int_equal(calls[i]->sum, i + 1);
-        areg_call_free(calls[i]);
-    }
+        calls[i] = BEGIN(FENCED_PUT, "k", .token = i + 1); /* A later one would refuse it. */
+    for (unsigned i = 0; i < CALL_COUNT; i++)
+        assert_ok(finish(calls[i]));
     assert_int_equal(areg_counter(client, AREG_COUNT_WRITES), CALL_COUNT);
 }
 

@@ -376,6 +376,59 @@ static void a_call_that_reports_no_memory_has_no_effect(void **state)
     areg_close(model);
 }
 
+/* Three calls at once, after three that give a long queue its backlog. */
+static bool fail_a_combined_write(struct areg_client *model, enum areg_call_kind kind, unsigned nth)
+{
+    static const char job[2100];
+    static const struct areg_record record = {.data = "r", .data_bytes = 1};
+    char key[32];
+    struct areg_call_request request = {.kind = kind, .key = key, .data = job, .data_bytes = sizeof job};
+    request.key_bytes = (size_t)snprintf(key, sizeof key, "%d-%u.", kind, nth);
+    request.records = &record;
+    request.record_count = 1;
+    request.delta = 1;
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(run_call(model, &request), AREG_OK);
+    struct areg_call *calls[3];
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(areg_call_begin(model, &request, &calls[i]), AREG_OK);
+    fail_allocation(nth);
+    uint64_t written_count = 3, unknown_count = 0;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(areg_call_wait(model, calls[i], AREG_FOREVER), AREG_OK);
+        written_count += calls[i]->error == AREG_OK;
+        unknown_count += calls[i]->error == AREG_EMAYBE;
+        areg_call_free(calls[i]);
+    }
+    const bool has_failed_now = failure_came();
+    assert_true(has_failed_now || written_count == 6);
+    request.kind = kind == AREG_CALL_LOG_APPEND  ? AREG_CALL_LOG_TAIL
+                   : kind == AREG_CALL_INCREMENT ? kind
+                                                 : AREG_CALL_QUEUE_COUNT;
+    request.delta = 0;
+    assert_int_equal(areg_call_begin(model, &request, calls), AREG_OK);
+    assert_int_equal(areg_call_wait(model, *calls, AREG_FOREVER), AREG_OK);
+    assert_in_range((*calls)->position + (*calls)->waiting_count + (uint64_t)(*calls)->sum, written_count,
+                    written_count + unknown_count);
+    areg_call_free(*calls);
+    return has_failed_now;
+}
+
+static void a_combined_write_without_memory_has_the_calls_that_succeed(void **state)
+{
+    static const enum areg_call_kind kinds[] = {AREG_CALL_QUEUE_PUSH, AREG_CALL_QUEUE_PUSH_LONG, AREG_CALL_LOG_APPEND,
+                                                AREG_CALL_INCREMENT};
+    struct areg_client *model;
+    *state = local_hosts_start_decided("repl:3", 2);
+    assert_int_equal(areg_open(&model, local_hosts_seeds(*state), NULL), AREG_OK);
+    spares_engine = true;
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        for (unsigned nth = 1; fail_a_combined_write(model, kinds[i], nth); nth++)
+            assert_true(nth < ALLOCATION_COUNT_MAX);
+    spares_engine = false;
+    areg_close(model);
+}
+
 static enum areg_error write_pair(struct areg_txn *txn, void *name)
 {
     struct areg_value *value;
@@ -490,6 +543,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
         cmocka_unit_test_teardown(a_call_that_reports_no_memory_has_no_effect, tear_down),
+        cmocka_unit_test_teardown(a_combined_write_without_memory_has_the_calls_that_succeed, tear_down),
         cmocka_unit_test_teardown(a_transaction_that_reports_no_memory_has_no_effect, tear_down),
     };
     const struct CMUnitTest encrypted[] = {tests[0], tests[1], tests[2], tests[3]};
