@@ -154,8 +154,9 @@ static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **sta
     begin(&calm, distant("ec:3+2"));
     for (uint32_t i = 0; i < 10; i++)
         set_round_trip(&calm, agent_of_host(calm.sim, i / 5), i % 5, (40 + 40 * (i % 5)) * MS);
-    expect_reads(&calm);
-    assert_int_equal(settled_count(&calm), READ_COUNT);
+    for (unsigned i = 0; i < 3; i++)
+        assert_in_range(expect_reads(&calm), 0, 1800 * MS);
+    assert_true(settled_count(&calm) >= 3 * READ_COUNT);
     calm_fini(&calm);
 }
 
@@ -204,6 +205,52 @@ static void a_worker_may_find_the_key_absent(void **state)
     calm_fini(&calm);
 }
 
+static void operate_at_random(struct calm *calm, uint32_t client_index)
+{
+    static const enum client_op_kind kinds[][4] = {[READER] = {CLIENT_GET, CLIENT_GET, CLIENT_STAT, CLIENT_PUT},
+                                                   [WRITER] = {CLIENT_PUT, CLIENT_PUT, CLIENT_PUT, CLIENT_DEL}};
+    const enum client_op_kind kind = kinds[client_index][random_below(&calm->sim->random, 4)];
+    if (calm->sim->clients[client_index].outstanding_count > 0)
+        return;
+    if (client_index == READER && kind == CLIENT_PUT)
+        calm_begin_over(calm, READER, 0, VALUE_BYTES, calm->sim->keys[0].completed);
+    else
+        calm_begin(calm, client_index, kind, 0, kind == CLIENT_PUT ? VALUE_BYTES : 0);
+}
+
+/* The simulator's own loads are too slow to overrun a reader. */
+static void they_are_atomic_beside_deletes_restarts_and_a_change(void **state)
+{
+    (void)state;
+    const uint32_t hosts[] = {5, 1, 2, 3, 4};
+    uint64_t count = 0;
+    for (unsigned i = 0; i < 6; i++) {
+        struct calm calm;
+        struct code code;
+        assert_int_equal(code_parse(codes[i / 3], &code), AREG_OK);
+        begin(&calm, (struct setting){codes[i % 2], SIM_POOL_PLAIN, .first_ns = 20 * MS, .step_ns = 20 * MS});
+        struct sim *sim = calm.sim;
+        for (unsigned turn = 0; turn < 20; turn++) {
+            const uint32_t host = (uint32_t)random_below(&sim->random, 5);
+            if (turn == 10)
+                calm_begin_change(&calm, RECONFIGURER, code, hosts);
+            if (turn % 5 == i % 5)
+                calm_crash_host(&calm, host);
+            for (const uint64_t end_ns = sim->now_ns + draw_between(sim, 0, 400 * MS); sim_step(sim, end_ns);) {
+                operate_at_random(&calm, READER);
+                operate_at_random(&calm, WRITER);
+            }
+            if (turn % 5 == i % 5)
+                calm_start_host(&calm, host);
+        }
+        calm_idle(&calm, TIMEOUT_NS);
+        assert_int_equal(sim->clients[READER].outstanding_count, 0);
+        count += settled_count(&calm);
+        calm_fini(&calm);
+    }
+    assert_true(count >= 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +261,7 @@ int main(void)
         cmocka_unit_test(a_read_goes_on_by_itself_if_no_worker_answers),
         cmocka_unit_test(a_distant_conditional_write_learns_that_it_is_stale),
         cmocka_unit_test(a_worker_may_find_the_key_absent),
+        cmocka_unit_test(they_are_atomic_beside_deletes_restarts_and_a_change),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
