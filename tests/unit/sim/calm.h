@@ -18,8 +18,8 @@ struct calm_end {
 
 /* For each message kind, a bitmap of the hosts whose messages to or from client 0 are held. */
 struct calm_holds {
-    uint32_t requests[MESSAGE_CLAIM + 1];
-    uint32_t replies[MESSAGE_CLAIM + 1];
+    uint32_t requests[MESSAGE_KIND_MAX + 1];
+    uint32_t replies[MESSAGE_KIND_MAX + 1];
 };
 
 struct calm {

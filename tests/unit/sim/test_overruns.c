@@ -137,7 +137,7 @@ static void they_end_in_each_step_of_a_change(void **state)
         assert_int_equal(code_parse(codes[i % 2], &code), AREG_OK);
         begin(&calm, distant(codes[i / 2]));
         for (uint32_t host = 0; host < calm.sim->host_count; host++)
-            set_round_trip(&calm, RECONFIGURER, host, (100 + 100 * i) * MS);
+            set_round_trip(&calm, RECONFIGURER, host, 100 * MS * (1 + i));
         const uint32_t change = calm_begin_change(&calm, RECONFIGURER, code, hosts);
         while (!calm.sim->changes.items[change]->has_ended)
             assert_int_equal(write_until_end_of(&calm, begin_read(&calm, CLIENT_GET)), AREG_OK);
@@ -153,10 +153,10 @@ static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **sta
     struct calm calm;
     begin(&calm, distant("ec:3+2"));
     for (uint32_t i = 0; i < 10; i++)
-        set_round_trip(&calm, agent_of_host(calm.sim, i / 5), i % 5, (40 + 40 * (i % 5)) * MS);
+        set_round_trip(&calm, agent_of_host(calm.sim, i / 5), i % 5, 40 * MS * (1 + i % 5));
     for (unsigned i = 0; i < 3; i++)
         assert_in_range(expect_reads(&calm), 0, 1800 * MS);
-    assert_true(settled_count(&calm) >= 3 * READ_COUNT);
+    assert_true(settled_count(&calm) / READ_COUNT >= 3);
     calm_fini(&calm);
 }
 
