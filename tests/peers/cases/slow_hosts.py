@@ -52,7 +52,7 @@ def seconds_until_named(cluster: Cluster, hosts: list[str]) -> float:
     return time.monotonic() - start
 
 
-def case_slow(bench: Comparison) -> None:
+def case_lagging(bench: Comparison) -> None:
     """ec:3+2 with 100 ms more for each flush on one host: beside the same cluster without that"""
 
     def put_beside(hosts: list[str]) -> Point:
