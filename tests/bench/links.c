@@ -1,5 +1,5 @@
 /*
- * areg-links: links of a given bandwidth between clients and the hosts on this machine.
+ * areg-links: links of a given bandwidth and delay between clients and the hosts on this machine.
  *
  * It prints the ports to connect to as one line, "8001,8002", and runs until it is killed.
  */
@@ -40,12 +40,14 @@ static int run(const struct relay_options *options)
 int main(int argc, char **argv)
 {
     uint64_t bytes_per_s = 0;
+    uint64_t delay_ns = 0;
     const char *to = NULL;
     bool has_help = false;
     const struct flag flags[] = {
         {"to", 0, FLAG_TEXT, &to, "PORTS", "of 127.0.0.1 that hosts listen at, or will: 7001,7002", 0, 0},
         {"bandwidth", 0, FLAG_BYTES, &bytes_per_s, "BYTES", "a second, of each host, each way (default: no limit)",
          1000, 0},
+        {"delay", 0, FLAG_DURATION, &delay_ns, "TIME", "of each byte, each way (default: none)", 0, 0},
         {"help", 'h', FLAG_SWITCH, &has_help, NULL, "show this help and exit", 0, 0},
         {0},
     };
@@ -65,6 +67,8 @@ int main(int argc, char **argv)
     const struct relay_options options = {
         .routes = routes,
         .route_count = parse_routes(to, routes),
+        .delay_min_ns = delay_ns,
+        .delay_max_ns = delay_ns,
         .bytes_per_s = bytes_per_s,
     };
     return run(&options);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # areg, through libareg. Settings, with the default first:
-#   CODE=rs:5,3      or another rs:N,K or repl:N
+#   CODE=rs:5,3      or another rs:N,K or repl:N; or, with HOSTS, ec:K+M
 #   HOSTS=N          how many hosts the shards are spread over (default: as many as the code takes)
 #   UP="--secure"    more flags of areg-lab up (default: none)
 #   SYNC=batch|none  whether commits are flushed

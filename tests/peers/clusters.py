@@ -94,7 +94,7 @@ class Cluster:
 
     def is_catching_up(self) -> bool:
         """After a start, areg's hosts compare all their keys, and too slowly to be seen by their CPU time."""
-        if self.peer != "areg":
+        if self.peer not in ("areg", "areg-slow"):
             return False
         ping = self.command("areg", "ping", "--json", "--seeds", self.seeds())  # It fails if a host is down.
         return b'"is_catching_up":true' in subprocess.run(ping, stdout=subprocess.PIPE).stdout

@@ -12,14 +12,14 @@ import signal
 import sys
 from pathlib import Path
 
-from cases import builds, codes, cores, features, headline, large_values, many_keys, objects, python, slow_hosts
-from cases import stores, transactions
+from cases import builds, codes, combining, cores, features, headline, large_values, many_keys, objects, python
+from cases import slow_hosts, stores, transactions
 from clusters import HERE, PEERS_TMP, ROOT, run
 from comparison import Comparison
 from revision import prefix_of
 
-MODULES = (builds, large_values, codes, slow_hosts, cores, features, python, transactions, objects, stores, headline,
-           many_keys)  # fmt: skip
+MODULES = (builds, large_values, codes, slow_hosts, cores, features, python, transactions, combining, objects, stores,
+           headline, many_keys)  # fmt: skip
 CASES = {
     name.removeprefix("case_"): case
     for module in MODULES
@@ -60,6 +60,9 @@ def make_parser() -> argparse.ArgumentParser:
     add("--sync", type=words, metavar="A,B", help="batch or none; only matrix uses a second one (default: batch,none)")
     add("--sizes", type=sizes, metavar="A,B", help="of the case matrix (default: 256,4KiB,64KiB,1MiB,4MiB)")
     add("--depths", type=counts, metavar="A,B", help="its outstanding operations (default: 1,16,64)")
+    members = list(transactions.CODES_BY_HOSTS)
+    add("--members", nargs="+", type=int, choices=members, default=members,
+        help="hosts of areg and members of etcd, where these are equal (default: both)")  # fmt: skip
     add("--prefix", type=Path, metavar="DIR", help="the build directory to measure (default: build build/release)")
     add("--release", metavar="REVISION|DIR", help="release 0.1.0, for the case replace")
     add("--long", type=float, default=600, metavar="S", help="seconds of the case bytes (default: 600)")
@@ -76,7 +79,7 @@ def lacking_cases(options: argparse.Namespace) -> dict[str, str]:
     """The cases that cannot run, with what each one needs."""
     lacking = {} if options.release else {"replace": "--release"}
     if not shutil.which("etcd"):
-        with_etcd = ("small", "mib", "keys", "headline", "million", "five")
+        with_etcd = ("small", "mib", "keys", "headline", "distance", "million", "five")
         lacking |= dict.fromkeys(with_etcd, "the packages etcd-server and etcd-client")
     if missing := [stores.S3_PEERS[peer] for peer in options.s3_peers if not shutil.which(stores.S3_PEERS[peer])]:
         lacking["s3"] = f"{' and '.join(missing)} in PATH; see {HERE / 'README.md'}"
@@ -120,8 +123,8 @@ def main() -> None:
     options.prefix = (options.prefix or ROOT / "build/release").resolve()
     bench = Comparison(options)
     many_keys.prepare(bench, options.cases)
-    if "million" in options.cases:
-        headline.filled_stores(bench)
+    for count in options.members if "million" in options.cases else []:
+        headline.filled_stores(bench, count)
     try:
         for case in [] if options.prepare else options.cases:
             CASES[case](bench)

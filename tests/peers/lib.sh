@@ -94,6 +94,19 @@ await() {
     done
 }
 
+# start_links PROGRAM PORTS FLAG...: areg-links in front of these ports. Sets the array link_ports to its own ones.
+start_links() {
+    rm -f "$run/links.log"
+    start_server links "$1" --to "$2" "${@:3}"
+    await grep -qx '[0-9][0-9,]*' "$run/links.log"
+    read_link_ports
+}
+
+read_link_ports() {
+    # shellcheck disable=SC2034
+    IFS=, read -ra link_ports <"$run/links.log"
+}
+
 await_bucket() {
     await load -x create=1 -o fill -s 4096 -c 1 -k 1 -b 1 -K up
 }

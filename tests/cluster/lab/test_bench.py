@@ -272,6 +272,10 @@ class Comparison(unittest.TestCase):
         self.assertGreater(rows[case, "seconds"][0], 0.2)  # fragments of a third, at 12.5 MB/s for each host
         self.assertGreater(rows[case, "bytes sent for each byte"][0], 4 / 3)  # a quorum has its fragments
 
+    def test_many_writes_to_one_key_are_compared_with_one_at_a_time(self):
+        rows = self.compare("--cases", "combining", "--sync", "none")
+        self.assertEqual([beside.split(":")[0] for _, beside in rows.values()], ["one"] * 8)
+
     def test_urgent_writes_are_compared_with_one_that_has_no_deadline(self):
         rows = self.compare("--cases", "deadlines")
         self.assertEqual([beside.split(":")[0] for _, beside in rows.values()], ["put without"] * 2)

@@ -6,12 +6,12 @@ import os
 import subprocess
 from pathlib import Path
 
+from cases.transactions import POOL
 from clusters import Cluster, Point, all_fresh, fail, preloadable
 from comparison import Comparison, column, key_count_for
 
 MIB = 1 << 20
 SMALL = 256, 1024  # size and keys
-POOL = "--secure --shards 64 --transactional"
 
 
 def gateway(bench: Comparison, name: str, hub_count: int, **settings: str) -> Cluster:

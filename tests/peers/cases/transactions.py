@@ -9,6 +9,12 @@ from comparison import Comparison, Results, column
 
 CODES = ("repl:3", "rs:5,3")
 COUNTER_BYTES = 8
+# Like for like: the pool that most users have, on as many hosts as etcd has members. Both survive as many failures.
+POOL = "--secure --shards 64 --transactional"
+CODES_BY_HOSTS = {3: "ec:2+1", 5: "ec:3+2"}
+ACCOUNT_COUNT = 1000
+TRANSFERS = ((ACCOUNT_COUNT, 8), (20, 32))  # accounts and writers
+TRANSFER_RATE_MIN = 1.1  # of etcd's
 # By title: the operation, whether it has many keys, and how many are outstanding. A handle has seen the latest tag of
 # one key, but not those of many.
 COSTS = {
@@ -19,27 +25,38 @@ COSTS = {
 }
 
 
-def stores(bench: Comparison) -> dict[str, Cluster]:
-    clusters = {code: bench.areg(f"writers-{i}", CODE=code, UP="--transactional") for i, code in enumerate(CODES)}
+def with_etcd(clusters: dict[str, Cluster], etcd: Cluster) -> dict[str, Cluster]:
     if shutil.which("etcd"):
-        return clusters | {"etcd": Cluster("etcd", "writers")}
+        return clusters | {"etcd": etcd}
     print("bench: etcd is left out; to compare with it, install etcd-server and etcd-client", file=sys.stderr)
     return clusters
+
+
+def stores(bench: Comparison) -> dict[str, Cluster]:
+    clusters = {code: bench.areg(f"writers-{i}", CODE=code, UP="--transactional") for i, code in enumerate(CODES)}
+    return with_etcd(clusters, Cluster("etcd", "writers"))
+
+
+def areg_on(bench: Comparison, name: str, host_count: int, up: str = POOL) -> Cluster:
+    return bench.areg(f"{name}-{host_count}", CODE=CODES_BY_HOSTS[host_count], HOSTS=str(host_count), UP=up)
+
+
+def etcd_on(name: str, member_count: int, **settings: str) -> Cluster:
+    return Cluster("etcd", f"{name}-{member_count}", settings={"N": str(member_count)} | settings)
 
 
 def writer_counts(bench: Comparison) -> tuple[int, ...]:
     return (1, 4) if bench.options.quick else (1, 2, 4, 8, 16, 32)
 
 
-def add_contention(bench: Comparison, case: str, results: Results) -> None:
+def add_contention(bench: Comparison, case: str, code: str, results: Results, **rate_goal: float) -> None:
     """Latency includes all retries. Fairness is Jain's index: 1 is even, and 1/writers is one writer alone."""
-    figures = {"per second": "ops_s", "p99 ms": "p99_ms", "fairness": "fairness"}
-    for code in CODES:
-        sides = {side: results[side] for side in (code, "etcd") if side in results}
-        for unit, name in figures.items():
-            bench.add_sides(f"{case}, {code}", unit, name, sides)
-        bench.add(f"{case}, {code}", "conflicts for each success", column(results[code], "conflicts_per_op"))
-        bench.add(f"{case}, {code}", "unknown outcomes", [sum(column(results[code], "unknown"))])
+    sides = {side: results[side] for side in (code, "etcd") if side in results}
+    bench.add_sides(f"{case}, {code}", "per second", "ops_s", sides, **rate_goal)
+    for unit, name in {"p99 ms": "p99_ms", "fairness": "fairness"}.items():
+        bench.add_sides(f"{case}, {code}", unit, name, sides)
+    bench.add(f"{case}, {code}", "conflicts for each success", column(results[code], "conflicts_per_op"))
+    bench.add(f"{case}, {code}", "unknown outcomes", [sum(column(results[code], "unknown"))])
 
 
 def case_decided(bench: Comparison) -> None:
@@ -49,7 +66,8 @@ def case_decided(bench: Comparison) -> None:
         for count in writer_counts(bench):
             results = bench.in_turns(clusters, lambda cluster: bench.measure(
                 cluster, "update", COUNTER_BYTES, 1, "-c", count, "-a", 0, "-K", next(prefixes)))  # fmt: skip
-            add_contention(bench, f"increment, {count} writers", results)
+            for code in CODES:
+                add_contention(bench, f"increment, {count} writers", code, results)
     many = 200 if bench.options.quick else 5000
     pools = {"transactional": bench.areg("transactional", UP="--transactional"), "plain": bench.areg("plain")}
     with all_fresh(pools):
@@ -62,23 +80,24 @@ def case_decided(bench: Comparison) -> None:
 
 
 def case_transactions(bench: Comparison) -> None:
-    """a commit beside a conditional put; transfers between two accounts by 1 to 32 writers: beside etcd"""
-    many = 100 if bench.options.quick else 1000
+    """a commit beside a conditional put; transfers between two accounts: beside as many members of etcd"""
     prefixes = (f"counter{i}-" for i in itertools.count())
+    others = [] if bench.options.quick else [(accounts, writers) for accounts, _ in TRANSFERS for writers in (1, 8, 32)]
 
     def write_alone(cluster: Cluster, op: str) -> Point:
         """Without the reads before the write."""
         key_count, prefix = (2, "k") if op == "transfer" else (1, next(prefixes))
         return bench.measure(cluster, op, COUNTER_BYTES, key_count, "-W", "-c", 1, "-a", 0, "-K", prefix)
 
-    with all_fresh(stores(bench)) as clusters:
-        for cluster in clusters.values():
-            cluster.measure("fill", COUNTER_BYTES, many, "-c", 16)
-        for code in CODES:
+    for count in bench.options.members:
+        code = CODES_BY_HOSTS[count]
+        with all_fresh(with_etcd({code: areg_on(bench, "transfers", count)}, etcd_on("transfers", count))) as clusters:
+            for cluster in clusters.values():
+                cluster.measure("fill", COUNTER_BYTES, ACCOUNT_COUNT, "-c", 16)
             ops = {"commit": "transfer", "conditional put": "update"}
             results = bench.in_turns(ops, lambda op: write_alone(clusters[code], op), times=3)
             bench.add_sides(f"commit of 2 keys, {code}", "median ms", "p50_ms", results)
-        for account_count in (many, 20):
-            for count in writer_counts(bench):
-                results = bench.load(clusters, "transfer", COUNTER_BYTES, account_count, "-c", count, "-a", 0)
-                add_contention(bench, f"transfer, {account_count} accounts, {count} writers", results)
+            for accounts, writers in dict.fromkeys([*others, *TRANSFERS]):
+                results = bench.load(clusters, "transfer", COUNTER_BYTES, accounts, "-c", writers, "-a", 0)
+                goal = {"at_least": TRANSFER_RATE_MIN} if (accounts, writers) in TRANSFERS else {}
+                add_contention(bench, f"transfer, {accounts} accounts, {writers} writers", code, results, **goal)

@@ -14,12 +14,19 @@
 #include <string.h>
 
 /* The library of an earlier release may lack these, and can still be measured with puts and gets. */
+#pragma weak areg_call_begin
+#pragma weak areg_call_free
+#pragma weak areg_call_next
+#pragma weak areg_increment
+#pragma weak areg_log_next
+#pragma weak areg_queue_count
 #pragma weak areg_transact
 #pragma weak areg_txn_get_many
 #pragma weak areg_txn_put
 #pragma weak areg_update
 
 static bool copies, keeps_pieces;
+static _Thread_local bool has_calls;
 
 static void *open_handle(unsigned thread_index)
 {
@@ -144,8 +151,54 @@ static void on_done(const struct areg_result *result, void *arg)
     operation_end(operation, result->error == AREG_OK && (operation->is_put || consume(result->value, operation)));
 }
 
+static bool begin_addition(void *client, struct operation *operation)
+{
+    static const enum areg_call_kind kinds[] = {[ADDITION_APPEND] = AREG_CALL_LOG_APPEND,
+                                                [ADDITION_PUSH] = AREG_CALL_QUEUE_PUSH_LONG,
+                                                [ADDITION_INCREMENT] = AREG_CALL_INCREMENT};
+    const struct areg_record record = {.data = operation->value, .data_bytes = operation->value_bytes};
+    const bool is_push = operation->addition == ADDITION_PUSH;
+    const struct areg_call_request request = {.struct_bytes = sizeof request,
+                                              .kind = kinds[operation->addition],
+                                              .flags = AREG_CALL_REPORT,
+                                              .arg = operation,
+                                              .key = operation->key,
+                                              .key_bytes = strlen(operation->key),
+                                              .data = is_push ? record.data : NULL,
+                                              .data_bytes = is_push ? record.data_bytes : 0,
+                                              .records = &record,
+                                              .record_count = operation->addition == ADDITION_APPEND,
+                                              .delta = 1};
+    struct areg_call *call;
+    has_calls = true;
+    return areg_call_begin(client, &request, &call) == AREG_OK;
+}
+
+static bool count_record(const struct areg_record *record, void *count)
+{
+    (void)record;
+    ++*(uint64_t *)count;
+    return true;
+}
+
+static long count_additions(void *client, const struct operation *operation)
+{
+    const char *key = operation->key;
+    uint64_t count = 0, taken_count;
+    enum areg_error error;
+    if (operation->addition == ADDITION_APPEND)
+        error = areg_log_next(client, key, strlen(key), 0, NULL, count_record, &count, NULL);
+    else if (operation->addition == ADDITION_PUSH)
+        error = areg_queue_count(client, key, strlen(key), NULL, &count, &taken_count);
+    else
+        error = areg_increment(client, key, strlen(key), 0, NULL, (int64_t *)&count);
+    return error ? -1 : (long)count;
+}
+
 static bool begin(void *client, struct operation *operation)
 {
+    if (operation->addition)
+        return begin_addition(client, operation);
     struct areg_request request = {.op = operation->is_put ? AREG_PUT : AREG_GET,
                                    .key = operation->key,
                                    .key_bytes = strlen(operation->key),
@@ -164,7 +217,13 @@ static bool begin(void *client, struct operation *operation)
 
 static void run(void *client)
 {
-    areg_run(client, 1000);
+    struct areg_call *call;
+    if (!has_calls) {
+        areg_run(client, 1000);
+    } else if (areg_call_next(client, 1000, &call)) {
+        operation_end(call->arg, call->error == AREG_OK);
+        areg_call_free(call);
+    }
 }
 
 const struct backend backend = {.open = open_handle,
@@ -175,4 +234,5 @@ const struct backend backend = {.open = open_handle,
                                 .transfer = run_transfer,
                                 .get_balance = get_balance,
                                 .begin = begin,
-                                .poll = run};
+                                .poll = run,
+                                .count_additions = count_additions};

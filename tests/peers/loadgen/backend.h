@@ -14,8 +14,12 @@ enum {
     SPARE_BYTES = 65536, /* after each value, for a protocol's framing or a code's padding */
 };
 
+/* Writes that add to one key. */
+enum addition { ADDITION_NONE, ADDITION_APPEND, ADDITION_PUSH, ADDITION_INCREMENT };
+
 struct operation {
     bool is_put;
+    enum addition addition; /* in place of a put */
     char key[KEY_BYTES_MAX];
     uint8_t *value;     /* a put's bytes, which stay valid and unchanged; or space for a blocking get */
     size_t value_bytes; /* a get of another size has failed */
@@ -49,6 +53,8 @@ struct backend {
     /* Optional, for many operations on one thread: poll() waits, and calls operation_end() for those that ended. */
     bool (*begin)(void *connection, struct operation *operation);
     void (*poll)(void *connection);
+    /* Optional, if begin() takes additions: the records, the jobs or the sum of the operation's key; -1 on failure. */
+    long (*count_additions)(void *connection, const struct operation *operation);
 };
 
 extern const struct backend backend;

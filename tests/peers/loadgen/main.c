@@ -23,6 +23,7 @@ enum { EXTENDED_RUN_S = 8 };
 static struct {
     const char *op;          /* -o: put; get; fill, which writes each key once; scan, which reads each key once;
                                 update, of one new counter;
+                                append, push or increment, on one new log, long queue or counter;
                                 transfer, between two of all keys, which a fill with -s 8 has written */
     bool times_writes_only;  /* -W: the latency of an update or transfer of areg begins after its last read */
     long value_bytes;        /* -s */
@@ -70,9 +71,10 @@ static struct {
 
 static pid_t processes[CONCURRENCY_MAX + 1];   /* ends with 0 */
 static atomic_long conflict_count;             /* of the measured updates */
-static atomic_long added_count, unknown_count; /* updates in all phases */
+static atomic_long added_count, unknown_count; /* updates and additions in all phases */
 static bool is_one_pass;                       /* a fill or a scan */
 static bool is_get, is_update, is_transfer;
+static enum addition addition;
 static uint8_t *random_bytes; /* values are slices of it, so they differ and cannot be compressed */
 
 /* ---------------------------------------------------------------- options */
@@ -152,6 +154,16 @@ static void set_option(int flag, const char *text)
     }
 }
 
+static enum addition addition_of(const char *op)
+{
+    static const char *const names[] = {
+        [ADDITION_APPEND] = "append", [ADDITION_PUSH] = "push", [ADDITION_INCREMENT] = "increment"};
+    for (enum addition each = ADDITION_APPEND; each <= ADDITION_INCREMENT; each++)
+        if (strcmp(op, names[each]) == 0)
+            return each;
+    return ADDITION_NONE;
+}
+
 static void parse_options(int argument_count, char **arguments)
 {
     for (int flag; (flag = getopt(argument_count, arguments, "o:Ws:c:a:pB:S:k:K:w:t:b:q:P:d:L:x:")) != -1;)
@@ -161,12 +173,15 @@ static void parse_options(int argument_count, char **arguments)
     is_get = is_scan || strcmp(options.op, "get") == 0;
     is_update = strcmp(options.op, "update") == 0;
     is_transfer = strcmp(options.op, "transfer") == 0;
+    addition = addition_of(options.op);
+    if (addition && (!backend.count_additions || !options.depth || options.key_count != 1))
+        errx(2, "%s needs areg, calls that do not block (-a), and one key (-k 1)", options.op);
     if (is_transfer && (!backend.transfer || options.depth || options.key_count < 2))
         errx(2, "transfer needs a store with transactions, blocking calls, and at least two keys (-k)");
     if (is_update && (!backend.update || options.depth || options.key_count != 1))
         errx(2, "update needs a store with compare-and-set, blocking calls, and one key (-k 1)");
-    if (!is_one_pass && !is_get && !is_update && !is_transfer && strcmp(options.op, "put") != 0)
-        errx(2, "the operation (-o) must be put, get, fill, scan, update or transfer");
+    if (!is_one_pass && !is_get && !is_update && !is_transfer && !addition && strcmp(options.op, "put") != 0)
+        errx(2, "the operation (-o) must be put, get, fill, scan, update, transfer, append, push or increment");
     if (options.has_processes && (is_one_pass || is_update || is_transfer || options.depth))
         errx(2, "processes (-p) make only puts and gets, with blocking calls (-a 0)");
     if (options.bulk_op && (options.bulk_bytes < 1 || is_one_pass || options.has_processes ||
@@ -227,6 +242,8 @@ void operation_end(struct operation *operation, bool has_succeeded)
 {
     struct user *user = (struct user *)operation;
     user->thread->active_count--;
+    if (addition)
+        added_count += has_succeeded;
     record(user, has_succeeded);
     begin_next(user);
 }
@@ -278,6 +295,13 @@ static void check_counter(const struct user *user)
     if (sum < added_count || sum > added_count + unknown_count)
         errx(1, "the counter is %ld after %ld updates, and %ld of unknown outcome", sum, (long)added_count,
              (long)unknown_count);
+}
+
+static void check_additions(const struct user *user)
+{
+    const long count = backend.count_additions(user->thread->connection, &user->operation);
+    if (count < added_count || count > added_count + shared->error_count)
+        errx(1, "%s shows %ld writes after %ld successes", user->operation.key, count, (long)added_count);
 }
 
 static uint64_t sum_accounts(void *connection)
@@ -508,7 +532,8 @@ int main(int argument_count, char **arguments)
                 (struct thread){.connection = connection, .space = map_space(), .users = &users[i]};
         }
         users[i] = (struct user){.thread = &threads[thread_count - 1], .index = i, .random = rand_r(&seed)};
-        users[i].operation = (struct operation){.is_put = !is_get, .value_bytes = options.value_bytes};
+        users[i].operation =
+            (struct operation){.is_put = !is_get, .addition = addition, .value_bytes = options.value_bytes};
         users[i].thread->user_count++;
     }
 
@@ -522,6 +547,8 @@ int main(int argument_count, char **arguments)
         end_bulk();
     if (is_update)
         check_counter(&users[0]);
+    if (addition)
+        check_additions(&users[0]);
     if (is_transfer && sum_accounts(threads[0].connection) != sum)
         errx(1, "the sum of the accounts has changed");
     for (long i = 0; i < thread_count && !options.has_processes; i++)
