@@ -228,7 +228,7 @@ static struct slice encode_head(const struct log_op *op, struct log_header heade
 {
     const size_t more_bytes = entries_bytes(op);
     header.count = (uint16_t)(header.count + op->request.record_count);
-    header.is_full |= kept.bytes + more_bytes > op->request.part_bytes;
+    header.is_full = kept.bytes + more_bytes > op->request.part_bytes;
     struct bytes_writer writer;
     const struct slice value = log_encode(&header, kept, more_bytes, &writer);
     for (size_t i = 0; value.owner && i < op->request.record_count; i++) {
@@ -247,7 +247,6 @@ static void put_head(struct log_op *op)
     if (header.is_full) {
         header.number++;
         header.count = 0;
-        header.is_full = false;
     }
     op->append.put_position = log_position(header.number, header.count + 1u);
     op->append.put_base = op->head_tag;
@@ -300,8 +299,7 @@ struct slice log_op_join(const struct log_op *op, struct log_joint *joint)
 {
     struct log_part head;
     struct slice next = {0};
-    if (log_op_result(op) || op->may_have_effect || has_large_record(op) ||
-        log_part_init(&head, joint->head) != AREG_OK)
+    if (op->may_have_effect || has_large_record(op) || log_part_init(&head, joint->head) != AREG_OK)
         return next;
     if (has_room(op, joint, &head) && meets_conditions(&op->request, &head))
         next = encode_head(op, head.header, head.entries);

@@ -374,13 +374,15 @@ static void an_heir_tries_again_without_the_calls_that_have_left(void **state)
 static void the_last_call_to_leave_cancels_the_write(void **state)
 {
     (void)state;
-    struct machine *calls[] = {ADD(1), ADD(1)};
-    run_until_put();
-    cancel(calls[0]);
-    cancel(calls[1]);
-    assert_int_equal(world.cancel_count, 1);
-    answer(AREG_ECANCELED);
-    assert_ended(calls[1], AREG_ECANCELED);
+    for (unsigned last = 0; last < 2; last++) {
+        struct machine *calls[] = {ADD(1), ADD(1)};
+        run_until_put();
+        cancel(calls[!last]);
+        cancel(calls[last]);
+        assert_int_equal(world.cancel_count, last + 1);
+        answer(AREG_ECANCELED);
+        assert_ended(calls[last], AREG_ECANCELED);
+    }
 }
 
 static void each_call_keeps_its_own_deadline(void **state)
@@ -466,6 +468,38 @@ static void a_full_queue_refuses_only_the_push_that_does_not_fit(void **state)
     assert_int_equal(run_all(), 2);
     assert_ended(large, AREG_EFULL);
     assert_ended(small, AREG_OK);
+}
+
+static void a_take_neither_leads_nor_follows(void **state)
+{
+    (void)state;
+    PUSH(1);
+    const struct machine *take = BEGIN(AREG_CALL_QUEUE_TAKE, .lease_ms = TIMEOUT_MS);
+    PUSH(1);
+    assert_int_equal(run_all(), 3);
+    assert_ended(take, AREG_OK);
+}
+
+static void a_delay_counts_from_the_write(void **state)
+{
+    (void)state;
+    PUSH(1);
+    PUSH(1, .delay_ms = 100);
+    pass_ms(150);
+    const struct machine *count = BEGIN(AREG_CALL_QUEUE_COUNT);
+    assert_int_equal(run_all(), 1);
+    assert_int_equal(count->result.taken_count, 1);
+}
+
+static void a_long_push_behind_a_short_one_begins_the_backlog(void **state)
+{
+    (void)state;
+    struct stored_queue queue;
+    PUSH(5000);
+    PUSH_LONG(1);
+    run_all();
+    assert_true(stored_queue_decode(world.cells->value, &queue));
+    assert_int_equal(queue.backlog.count, 1);
 }
 
 static void pushes_to_a_backlog_combine_and_keep_their_order(void **state)
@@ -589,6 +623,18 @@ static void appends_fill_a_head_to_twice_the_size_of_a_part(void **state)
     assert_record_count(9);
 }
 
+static void appends_do_not_follow_into_a_sealed_part(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 5; i++)
+        APPEND(&medium);
+    run_all();
+    APPEND(&two);
+    const struct machine *follower = APPEND(&two);
+    assert_int_equal(run_all(), 1);
+    assert_position(follower, log_position(1, 2));
+}
+
 static void an_append_with_a_large_record_leads_but_does_not_follow(void **state)
 {
     (void)state;
@@ -608,7 +654,7 @@ static void after_an_unknown_outcome_each_append_looks_for_its_records(void **st
         if (round == 0)
             assert_int_equal(write_cell(world.cells, &world.op), AREG_OK);
         answer(AREG_EMAYBE);
-        run_all();
+        assert_int_equal(run_all(), 1 + 3 * round); /* An append in doubt follows no other. */
         for (unsigned i = 0; i < 3; i++)
             assert_position(calls[i], 3 * round + i + 1);
     }
@@ -618,7 +664,9 @@ static void after_an_unknown_outcome_each_append_looks_for_its_records(void **st
 static void an_append_finds_its_records_if_the_combined_put_overtakes_its_own(void **state)
 {
     (void)state;
-    struct machine *calls[] = {APPEND(&two), APPEND(&two)};
+    APPEND(&two);
+    run_all();
+    struct machine *calls[] = {APPEND(&two), BEGIN(AREG_CALL_LOG_APPEND, .records = ones, .record_count = 2)};
     run_until_put();
     struct client_op combined = world.op;
     combined.access.value = slice_ref(combined.access.value);
@@ -628,8 +676,28 @@ static void an_append_finds_its_records_if_the_combined_put_overtakes_its_own(vo
     assert_int_equal(write_cell(world.cells, &combined), AREG_OK);
     slice_unref(&combined.access.value);
     run_all();
-    assert_position(calls[1], 2);
-    assert_record_count(2);
+    assert_position(calls[1], 4);
+    assert_record_count(4);
+}
+
+static void an_append_forgets_a_combined_put_that_has_lost(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++)
+        APPEND(&medium);
+    run_all();
+    APPEND(&two);
+    const struct machine *follower = APPEND(&two);
+    run_until_put();
+    answer(AREG_EMAYBE);
+    run_until_put(); /* of the leader alone, which fills the head */
+    run_until_put();
+    answer(AREG_EMAYBE);
+    assert_int_equal(write_cell(world.cells, &world.op), AREG_OK);
+    /* A rival has written the same position. */
+    buffer_at(world.cells->value.owner)[LOG_HEADER_BYTES] ^= 1;
+    run_all();
+    assert_position(follower, log_position(1, 2));
 }
 
 static void a_canceled_append_reports_that_it_may_be_in_the_log(void **state)
@@ -668,15 +736,20 @@ int main(void)
         TEST(a_call_that_is_late_already_is_not_written),
         TEST(ids_of_combined_pushes_do_not_repeat_after_a_delete),
         TEST(a_full_queue_refuses_only_the_push_that_does_not_fit),
+        TEST(a_take_neither_leads_nor_follows),
+        TEST(a_delay_counts_from_the_write),
+        TEST(a_long_push_behind_a_short_one_begins_the_backlog),
         TEST(pushes_to_a_backlog_combine_and_keep_their_order),
         TEST(a_push_behind_a_delayed_one_leaves_a_full_head_as_it_is),
         TEST(appends_are_one_write_and_each_has_its_own_position),
         TEST(a_condition_counts_the_records_of_the_same_write),
         TEST(a_condition_is_not_decided_by_a_head_that_lacks_its_records),
         TEST(appends_fill_a_head_to_twice_the_size_of_a_part),
+        TEST(appends_do_not_follow_into_a_sealed_part),
         TEST(an_append_with_a_large_record_leads_but_does_not_follow),
         TEST(after_an_unknown_outcome_each_append_looks_for_its_records),
         TEST(an_append_finds_its_records_if_the_combined_put_overtakes_its_own),
+        TEST(an_append_forgets_a_combined_put_that_has_lost),
         TEST(a_canceled_append_reports_that_it_may_be_in_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

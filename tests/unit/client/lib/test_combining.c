@@ -3,11 +3,15 @@
  */
 #include "client/lib/calls.h"
 
+#include "core/base/time_units.h"
+#include "core/os/clock.h"
+
 #include "calling.h"
 
 enum { CALL_COUNT = 4 };
 
 static struct areg_call *calls[CALL_COUNT];
+static uint64_t begun_ns; /* when all of them had begun */
 
 /* Begin increments, and return when their one write has reached hosts that drop it. */
 static void begin_increments(const uint32_t timeouts_ms[CALL_COUNT])
@@ -17,6 +21,7 @@ static void begin_increments(const uint32_t timeouts_ms[CALL_COUNT])
     set_faults(LOCAL_DROPS_PUTS);
     for (unsigned i = 0; i < CALL_COUNT; i++)
         calls[i] = BEGIN(INCREMENT, "n", .delta = 1, .timeout_ms = timeouts_ms ? timeouts_ms[i] : 0);
+    begun_ns = clock_now_ns();
     assert_ok(areg_call_resume(client, gate, AREG_LEAVE, NULL, 0));
     areg_call_free(gate);
     while (local_hosts_puts(hosts, 0) == 0)
@@ -56,6 +61,26 @@ static void calls_that_wait_for_one_key_are_one_write(void **state)
     assert_ok(areg_use_pool(client, NULL)); /* No call is left on the handle. */
     RUN(QUEUE_DELETE, "q");
     assert_true(RUN(QUEUE_PUSH, "q")->id > id);
+}
+
+static void no_call_passes_one_that_needs_its_own_turn(void **state)
+{
+    (void)state;
+    struct areg_call *first = BEGIN(INCREMENT, "n", .delta = 1);
+    struct areg_call *too_large = BEGIN(INCREMENT, "n", .delta = INT64_MAX);
+    struct areg_call *last = BEGIN(INCREMENT, "n", .delta = -5);
+    assert_sum(first, 1);
+    assert_int_equal(finish(too_large), AREG_EINVAL);
+    assert_sum(last, -4);
+}
+
+static void a_call_that_has_waited_has_its_whole_timeout_for_the_write(void **state)
+{
+    (void)state;
+    begin_increments((uint32_t[]){0, PATIENCE_MS, 0, 0});
+    assert_true(handle_call_of(calls[1])->machine.step.until_ns >= begun_ns + PATIENCE_MS * (uint64_t)MS);
+    for (unsigned i = 0; i < CALL_COUNT; i++)
+        areg_call_free(calls[i]);
 }
 
 static void the_write_outlasts_calls_that_are_canceled_or_dropped(void **state)
@@ -128,6 +153,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH_WAYS(calls_that_wait_for_one_key_are_one_write),
+        WAITING(no_call_passes_one_that_needs_its_own_turn),
+        WAITING(a_call_that_has_waited_has_its_whole_timeout_for_the_write),
         WAITING(the_write_outlasts_calls_that_are_canceled_or_dropped),
         POLLING(the_write_outlasts_calls_whose_timeouts_end),
         POLLING(a_renewal_waits_only_for_the_write_that_is_under_way),
