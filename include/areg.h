@@ -666,6 +666,35 @@ AREG_API enum areg_error areg_queue_push_long(struct areg_client *client, const 
 AREG_API enum areg_error areg_queue_push_after(struct areg_client *client, const void *key, size_t key_bytes,
                                                const void *data, size_t data_bytes, uint32_t delay_ms,
                                                const struct areg_op_options *options, uint64_t *id) AREG_MUST_USE;
+
+#define AREG_PUSH_LONG 1u /* make the queue long, like areg_queue_push_long() */
+#define AREG_PARTITION_COUNT_MAX 64u
+
+/** All options of a push; NULL or zeroed for the defaults. */
+struct areg_push_options {
+    size_t struct_bytes; /* its size, since later releases add fields; 0 = its size in 0.4.0 */
+    uint32_t timeout_ms; /* ignored in a transaction */
+    uint32_t delay_ms;
+    uint32_t flags;
+    /* 2, 4, 8, 16, 32 or 64: if there is no queue, create it with so many partitions. AREG_EINVAL if it has another
+     * number, or none. 0 = use the queue as it is. */
+    uint32_t partition_count;
+    /* Jobs with the same order key go to the same partition; borrowed. NULL: a random partition. */
+    const void *order_key;
+    size_t order_key_bytes;
+};
+
+/**
+ * Like areg_queue_push(), with further options. Since 0.4.0.
+ *
+ * Each *partition* is a long queue with its own register, so writers of different partitions do not conflict. All
+ * functions work on such a queue, but order, rising ids and tokens, and the moment of a count or a listing hold only
+ * within each partition. Its key has up to 943 bytes, none of them zero. A push that fails may have created the queue.
+ * Releases before 0.4.0 get AREG_EINVAL from it. Calls get AREG_EBUSY while it is being deleted.
+ */
+AREG_API enum areg_error areg_queue_push_with(struct areg_client *client, const void *key, size_t key_bytes,
+                                              const void *data, size_t data_bytes,
+                                              const struct areg_push_options *options, uint64_t *id) AREG_MUST_USE;
 /**
  * Take the first waiting job. It stays in the queue until areg_queue_finish(); if its lease ends, it goes to the back.
  * Returns AREG_ENOTFOUND if there is none after `wait_ms`. After AREG_EMAYBE, a job may stay unavailable for one lease.
@@ -843,8 +872,6 @@ AREG_API enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, siz
 /** Delete the key in the commit. It never blocks. */
 AREG_API enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes) AREG_MUST_USE;
 
-#define AREG_PUSH_LONG 1u /* make the queue long, like areg_queue_push_long() */
-
 /**
  * Push a job (copied) in the commit, like areg_queue_push_after(); `delay_ms` and `flags` may be 0. It never blocks.
  * The queue counts as a written key. Its changes are no conflict: the commit repeats itself until its timeout.
@@ -853,6 +880,9 @@ AREG_API enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, siz
  */
 AREG_API enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
                                        size_t data_bytes, uint32_t delay_ms, uint32_t flags) AREG_MUST_USE;
+/** The same, like areg_queue_push_with(). Each partition that gets a job counts as a written key. Since 0.4.0. */
+AREG_API enum areg_error areg_txn_push_with(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                            size_t data_bytes, const struct areg_push_options *options) AREG_MUST_USE;
 /** Set the reply (copied). It never blocks. */
 AREG_API enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes) AREG_MUST_USE;
 /** Explains the last error of a function on this transaction; never NULL; lent until the next one. */
@@ -1170,13 +1200,13 @@ enum areg_call_kind {
      * ends with AREG_ESTALE if the token is refused, or with AREG_EUNAVAIL when the lease has ended. */
     AREG_CALL_LOCK_KEEP = 13,
     AREG_CALL_LOCK_RELEASE = 14,  /* token */
-    AREG_CALL_QUEUE_PUSH = 15,    /* data, delay_ms -> id */
+    AREG_CALL_QUEUE_PUSH = 15,    /* data, delay_ms, partition_count, order_key -> id */
     AREG_CALL_QUEUE_TAKE = 16,    /* lease_ms, wait_ms, attempt_max -> id, token, attempt, data */
     AREG_CALL_QUEUE_RENEW = 17,   /* token, lease_ms */
     AREG_CALL_QUEUE_KEEP = 18,    /* as AREG_CALL_LOCK_KEEP */
     AREG_CALL_QUEUE_FINISH = 19,  /* token */
     AREG_CALL_QUEUE_RELEASE = 20, /* token, delay_ms */
-    AREG_CALL_QUEUE_COUNT = 21,   /* -> waiting_count, taken_count */
+    AREG_CALL_QUEUE_COUNT = 21,   /* -> waiting_count, taken_count, partition_count */
     AREG_CALL_QUEUE_LIST = 22,    /* -> jobs; a long queue has several batches */
     AREG_CALL_QUEUE_RETRY = 23,   /* id */
     AREG_CALL_QUEUE_DROP = 24,    /* id */
@@ -1267,6 +1297,10 @@ struct areg_call_request {
     const struct areg_id *upload;
     const struct areg_part *parts;
     size_t part_count;
+    /* Since 0.4.0, so they count only if `struct_bytes` is set: as in struct areg_push_options. */
+    const void *order_key;
+    size_t order_key_bytes;
+    uint64_t partition_count;
 };
 
 enum areg_call_state {
@@ -1308,6 +1342,7 @@ struct areg_call {
     void *room; /* for the next bytes of an object */
     size_t room_bytes;
     uint64_t freed_bytes;
+    uint64_t partition_count; /* since 0.4.0; 0: the queue has no partitions */
 };
 
 /**

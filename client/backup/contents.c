@@ -2,6 +2,7 @@
 
 #include "client/backup/logs.h"
 #include "client/backup/setup.h"
+#include "client/call/coordination/partition_keys.h"
 #include "client/call/coordination/stored.h"
 #include "client/call/object/stored.h"
 #include "core/register/key.h"
@@ -76,7 +77,8 @@ static uint64_t shown_bytes(struct slice value, uint32_t flags)
 uint64_t contents_data_bytes(struct slice value, uint32_t flags)
 {
     struct stored_queue queue;
-    return stored_queue_decode(value, &queue) ? 0 : shown_bytes(value, flags);
+    struct stored_root root;
+    return stored_queue_decode(value, &queue) || stored_root_decode(value, &root) ? 0 : shown_bytes(value, flags);
 }
 
 /* ---------------------------------------------------------------- pools */
@@ -145,7 +147,7 @@ static void count_key(struct areg_export_pool *pool, const struct export_record 
 {
     uint64_t value_bytes = data_bytes_of(record);
     pool->lost_count += record->kind == EXPORT_LOST;
-    pool->key_count += record->kind != EXPORT_LOST;
+    pool->key_count += record->kind != EXPORT_LOST && partition_of_key(record->key).count == 0;
     if (record->flags & EXPORT_IN_LOG)
         value_bytes = value_bytes > 0 ? add_sizes(value_bytes, inner_bytes) : 0;
     else if (record->kind == EXPORT_SAME && !record->size.is_known)

@@ -1,6 +1,7 @@
 #include "client/backup/selection.h"
 
 #include "client/backup/logs.h"
+#include "client/call/coordination/partition_keys.h"
 #include "core/register/envelope.h"
 #include "core/register/key.h"
 
@@ -112,7 +113,13 @@ uint64_t selection_digest(const struct selection *selection)
     return digest;
 }
 
-/* NULL: the name is not selected. */
+static struct selected_key *find_key(const struct selection *selection, struct slice key)
+{
+    return bsearch(&(struct selected_key){.key = key}, selection->keys, selection->key_count, sizeof *selection->keys,
+                   compare_keys);
+}
+
+/* NULL: the name is not selected. A queue's key selects its partitions, too. */
 static const struct renaming *select_name(struct selection *selection, struct slice name, bool is_object)
 {
     const struct renaming *record = &selection->bucket_record;
@@ -120,11 +127,10 @@ static const struct renaming *select_name(struct selection *selection, struct sl
         return is_object ? record : NULL;
     if (selection->key_count == 0)
         return key_has_prefix(name, key_copy_slice(&selection->names.from)) ? &selection->names : NULL;
-    struct selected_key *found = bsearch(&(struct selected_key){.key = name}, selection->keys, selection->key_count,
-                                         sizeof *found, compare_keys);
+    struct selected_key *found = find_key(selection, name);
     if (found)
         found->is_found = true;
-    return found ? &selection->names : NULL;
+    return found || (!is_object && find_key(selection, partition_queue_key(name))) ? &selection->names : NULL;
 }
 
 /* False: the new key is not valid for this record. */
@@ -139,7 +145,8 @@ static bool make_key(struct selection *selection, const struct renaming *renamin
     if (is_object)
         return object_key_parse(key_copy_slice(key), &place) && place.level == OBJECT_NAME;
     const struct export_record renamed = {.key = key_copy_slice(key), .flags = record->flags};
-    return !(record->flags & EXPORT_IN_LOG) || is_log_name(unit_key(&renamed));
+    return (!(record->flags & EXPORT_IN_LOG) && partition_of_key(record->key).count == 0) ||
+           is_log_name(unit_key(&renamed));
 }
 
 /* ---------------------------------------------------------------- encrypted values */

@@ -188,7 +188,7 @@ void key_merge_resume(struct machine *machine);
 
 /* ---------------------------------------------------------------- backlog.c */
 
-/** An update has read its register. True: the call needs the backlog of a long queue, and has its next step. */
+/** An update has read its register. True: the call needs a partition or a backlog, and has its next step. */
 bool backlog_takes_over(struct machine *machine, const struct machine_outcome *outcome);
 /** The outcome of a take that has found no job: AREG_ENOTFOUND, or what keeps it from the backlog. */
 enum areg_error backlog_explain(struct edit *edit) MUST_USE;
@@ -196,6 +196,19 @@ enum areg_error backlog_explain(struct edit *edit) MUST_USE;
 bool backlog_tightens(struct machine *machine);
 void backlog_fini(struct machine *machine);
 void backlog_check_state(const struct machine *machine);
+
+/* ---------------------------------------------------------------- partitions.c */
+
+/** Perhaps give the operation that is submitted now an earlier deadline. Allowed for any call. */
+void partitions_limit_read(const struct machine *machine, struct submission *submission);
+/** Whether the update runs on one of several partitions. Its outcome then goes to partitions_go_on(), without a wait.
+ */
+bool partitions_are_visited(const struct machine *machine);
+/** An update has its outcome. True: the call goes on with other partitions, and has its next step. */
+bool partitions_go_on(struct machine *machine, enum areg_error error, const char *detail);
+/** The call's token, as the application gets it. Allowed for any call. */
+uint64_t partitions_show_token(const struct machine *machine);
+void partitions_check_state(const struct machine *machine);
 
 /* ---------------------------------------------------------------- scan.c */
 

@@ -111,7 +111,15 @@ static struct call_fault check_push(const struct areg_call_request *request)
     const struct call_fault fault = check_key(request);
     if (!fault.error && request->data_bytes > AREG_JOB_BYTES_MAX)
         return too_big("a job can have at most 64 KiB; store the data, and push its key");
-    return fault;
+    if (!fault.error && !request->order_key && request->order_key_bytes > 0)
+        return invalid("the order key is missing");
+    if (fault.error || request->partition_count == 0)
+        return fault;
+    if (!partition_count_is_valid(request->partition_count))
+        return invalid("a queue can have 2, 4, 8, 16, 32 or 64 partitions");
+    if (!partitioned_name_is_valid(slice_borrow(request->key, request->key_bytes)))
+        return invalid("the key of a queue with partitions must have 1..943 bytes, none of them zero");
+    return no_fault;
 }
 
 static struct call_fault check_long_push(const struct areg_call_request *request)
@@ -190,12 +198,13 @@ static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock
 static const struct call_family leases = {
     .pool = POOL_TRANSACTIONAL, .edit = edit_expiring, .check_state = update_check_state};
 static const struct call_family queues = {.pool = POOL_DECIDED,
+                                          .has_slots = true,
                                           .init = queue_init,
                                           .edit = edit_queue,
                                           .combine = combine_push,
                                           .take_combined = update_take_combined,
                                           .fini = queue_fini,
-                                          .check_state = update_check_state};
+                                          .check_state = partitions_check_state};
 static const struct call_family logs = {.pool = POOL_DECIDED,
                                         .combine = combine_append,
                                         .take_combined = logs_take_combined,
@@ -291,6 +300,19 @@ const struct call_kind *call_kind_of(enum areg_call_kind kind)
 {
     static const struct call_kind unknown = {"call", &registers, refuse_unknown, NULL, LEASE_NONE, 0};
     return (size_t)kind < sizeof kinds / sizeof kinds[0] && kinds[kind].name ? &kinds[kind] : &unknown;
+}
+
+struct areg_call_request call_push_request(struct slice key, const struct areg_push_options *options)
+{
+    return (struct areg_call_request){.kind = options->flags & AREG_PUSH_LONG ? AREG_CALL_QUEUE_PUSH_LONG
+                                                                              : AREG_CALL_QUEUE_PUSH,
+                                      .key = key.at,
+                                      .key_bytes = key.bytes,
+                                      .timeout_ms = options->timeout_ms,
+                                      .delay_ms = options->delay_ms,
+                                      .order_key = options->order_key,
+                                      .order_key_bytes = options->order_key_bytes,
+                                      .partition_count = options->partition_count};
 }
 
 bool call_is_listing(enum areg_call_kind kind)

@@ -4,6 +4,7 @@
 #ifndef CLIENT_CALL_KINDS_H
 #define CLIENT_CALL_KINDS_H
 
+#include "core/base/buffer.h"
 #include "core/cluster/pool_kind.h"
 
 #include <areg.h>
@@ -78,6 +79,8 @@ static inline bool call_is_stream(enum areg_call_kind kind)
     return call_has(kind, CALL_STREAMS);
 }
 
+/** The request of a push, without its data. */
+struct areg_call_request call_push_request(struct slice key, const struct areg_push_options *options);
 /** Whether such a call lists keys. */
 bool call_is_listing(enum areg_call_kind kind);
 /**

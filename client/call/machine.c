@@ -278,6 +278,7 @@ static bool shape_next(void *own, struct submission *submission)
         return false;
     submission->op = machine->step.op;
     submission->slot = machine->step.slot;
+    partitions_limit_read(machine, submission);
     return true;
 }
 

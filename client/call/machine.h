@@ -17,6 +17,7 @@
 #ifndef CLIENT_CALL_MACHINE_H
 #define CLIENT_CALL_MACHINE_H
 
+#include "client/call/coordination/queue_state.h"
 #include "client/call/coordination/stored.h"
 #include "client/call/kinds.h"
 #include "client/runner/runner.h"
@@ -106,7 +107,8 @@ struct machine_options {
     struct log_sizes log;
     struct object_settings object;
     struct value_cipher cipher;
-    const struct combine_driver *combine; /* borrowed; needed by a driver that calls combine_add() */
+    const struct combine_driver *combine;    /* borrowed; needed by a driver that calls combine_add() */
+    struct partition_hints *partition_hints; /* of the handle that runs the call; may be NULL */
 };
 
 /** The end of a lease by both clocks, since the monotonic one stands still while the machine is suspended. */
@@ -162,12 +164,6 @@ struct combining {
     struct slice value; /* counted */
     struct machine *last_added;
     unsigned added_count;
-};
-
-struct queue_state {
-    struct areg_job_status *jobs;
-    struct backlog *backlog;
-    bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
 };
 
 /** The wait for a key's next tag (watch/). */
@@ -273,6 +269,12 @@ enum areg_error machine_read(struct machine *machine, uint64_t offset, uint64_t 
 enum areg_error machine_release(struct machine *machine) MUST_USE;
 /** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
 void machine_extend(struct machine *machine, uint64_t progress_ns);
+
+/**
+ * Whether the read to submit is that of a queue whose partitions the handle has just seen. The driver then refuses it
+ * with AREG_ESTALE. It asks only when the call has its turn, so that pushes keep their order.
+ */
+bool partitions_have_hint(const struct machine *machine);
 
 /** Whether the call has ended with a lock or a job, which machine_cancel() would give back. */
 bool machine_has_lease(const struct machine *machine);

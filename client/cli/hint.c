@@ -28,7 +28,7 @@ static const struct row {
 } ROWS[] = {
     {"areg", "get put del stat ls watch ping txn collect export import", CLUSTER | POOL},
     {"areg log", "append read tail trim follow del", CLUSTER | POOL},
-    {"areg queue", "push ls retry drop del", CLUSTER | POOL},
+    {"areg queue", "push ls status retry drop del", CLUSTER | POOL},
     {"areg lease", "run", CLUSTER | POOL},
     {"areg upload", "begin part parts complete abort ls", CLUSTER | POOL},
     {"areg-reconfig", "status top advise pause throttle ok-to-stop allow secure seeds", CLUSTER},

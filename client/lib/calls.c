@@ -74,6 +74,7 @@ static enum areg_error attach(struct areg_client *client, struct handle_call *ca
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     calls->attached_count++;
     call->client = client;
+    call->machine.options.partition_hints = &calls->partition_hints;
     call->reference_count++;
     ring_insert(&calls->attached, &call->attached);
     return AREG_OK;
@@ -161,7 +162,7 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
     submission->op.access.hold.passes |= admission_delays_lease(call);
     const bool is_outdated = call->has_waited_for_turn && submission->op.access.is_conditional;
     call->has_waited_for_turn = false;
-    if (is_outdated) {
+    if (is_outdated || partitions_have_hint(machine)) {
         submission->error = AREG_ESTALE;
         return true;
     }
@@ -467,6 +468,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
                                             .may_watch = true,
                                             .cipher = encryption_cipher(client),
                                             .combine = &admission_combine_driver,
+                                            .partition_hints = &client->calls->partition_hints,
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
     call->due_ns = client->due_ns;
@@ -548,7 +550,9 @@ enum areg_error areg_call_begin(struct areg_client *client, const struct areg_ca
     *call = NULL;
     if (!client)
         return AREG_EINVAL;
-    if (!options_copy(&known, sizeof known, request) || (known.flags & ~KNOWN_FLAGS) || known.reserved)
+    const size_t known_bytes =
+        request && request->struct_bytes > 0 ? sizeof known : offsetof(struct areg_call_request, order_key);
+    if (!options_copy(&known, known_bytes, request) || (known.flags & ~KNOWN_FLAGS) || known.reserved)
         return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
     return calls_begin(client, &known, NULL, call);
 }

@@ -118,6 +118,7 @@ struct calls {
     struct lane lock_lane;         /* likewise */
     uint32_t pool_ticket_counts[2][POOL_COUNT_MAX]; /* by `is_for_locks` */
     struct ring blocked;
+    struct partition_hints partition_hints;
     struct handle_call *turns[TURN_BUCKET_COUNT];
 };
 

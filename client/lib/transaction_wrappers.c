@@ -72,7 +72,17 @@ enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_b
 enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
                               size_t data_bytes, uint32_t delay_ms, uint32_t flags)
 {
-    return transaction_push(txn, key, key_bytes, data, data_bytes, delay_ms, flags);
+    return areg_txn_push_with(txn, key, key_bytes, data, data_bytes,
+                              &(struct areg_push_options){.delay_ms = delay_ms, .flags = flags});
+}
+
+enum areg_error areg_txn_push_with(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                   size_t data_bytes, const struct areg_push_options *options)
+{
+    struct areg_push_options chosen = {0};
+    if (!options_copy(&chosen, sizeof chosen, options))
+        return transaction_detail(txn, AREG_EINVAL, "an option needs a later release of the library");
+    return transaction_push(txn, slice_borrow(key, key_bytes), slice_borrow(data, data_bytes), &chosen);
 }
 
 enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes)

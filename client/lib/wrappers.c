@@ -374,6 +374,16 @@ enum areg_error areg_queue_push_after(struct areg_client *client, const void *ke
     return push(client, request, slice_borrow(data, data_bytes), id);
 }
 
+enum areg_error areg_queue_push_with(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                     size_t data_bytes, const struct areg_push_options *options, uint64_t *id)
+{
+    struct areg_push_options chosen = {0};
+    set_number(id, 0);
+    if (!options_copy(&chosen, sizeof chosen, options) || (chosen.flags & ~AREG_PUSH_LONG))
+        return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
+    return push(client, call_push_request(slice_borrow(key, key_bytes), &chosen), slice_borrow(data, data_bytes), id);
+}
+
 enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
                                 const struct areg_lease_options *options, struct areg_job *job)
 {

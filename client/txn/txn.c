@@ -68,6 +68,21 @@ enum areg_error txn_use(struct txn *txn, struct slice name, struct txn_key **key
     return AREG_OK;
 }
 
+void txn_forget(struct txn *txn, struct slice key)
+{
+    const struct txn_key *found = txn_find(txn, key);
+    CHECK(found && found != txn->request);
+    struct txn_key *gap = &txn->keys[found - txn->keys];
+    slice_unref(&gap->name);
+    slice_unref(&gap->old.bytes);
+    slice_unref(&gap->next.bytes);
+    if (txn->request && txn->request > gap)
+        txn->request--;
+    for (txn->key_count--; gap < txn->keys + txn->key_count; gap++)
+        gap[0] = gap[1];
+    txn->is_spent = false;
+}
+
 static int64_t written_bytes(const struct txn_key *key)
 {
     return key && key->is_written ? (int64_t)(key->old.bytes.bytes + key->next.bytes.bytes) : 0;

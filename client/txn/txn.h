@@ -90,6 +90,12 @@ enum areg_error txn_write_request(struct txn *txn, struct slice key, struct txn_
  */
 enum areg_error txn_expect(struct txn *txn, struct slice key, struct tag tag, const char **detail) MUST_USE;
 
+/**
+ * Remove a key, other than the request key, as if it had never been used. It may follow a commit that had no effect.
+ * Pointers to other keys become invalid. No operation may be running.
+ */
+void txn_forget(struct txn *txn, struct slice key);
+
 /** NULL: the transaction has not used this key. */
 const struct txn_key *txn_find(const struct txn *txn, struct slice key);
 /**

@@ -278,6 +278,7 @@ class BaseQueue:
 
     _Job: ClassVar[type[BaseJob]]
     _is_long = False
+    _partition_count = 0
 
     def __init__(
         self, client: Any, key: str | bytes, lease: float, timeout: float | None, attempts: int | None, auto_renew: bool
@@ -290,11 +291,17 @@ class BaseQueue:
         make: type[Call[T]] = Lookup if kind == Kind.TAKE else Listing if kind == Kind.JOBS else Call
         return make(kind, self._key, self._timeout if timeout is None else timeout, result, **fields)
 
-    def _push(self, data: Data, *, delay: float = 0, timeout: float | None = None) -> Call[int]:
-        """Add a job, and return its id. It cannot be taken for `delay` seconds."""
-        delay_ms = c.wait_milliseconds(delay, "a delay")
+    def _push(
+        self, data: Data, *, delay: float = 0, order_key: str | bytes | None = None, timeout: float | None = None
+    ) -> Call[int]:
+        """
+        Add a job, and return its id. It cannot be taken for `delay` seconds. In a queue with partitions, only jobs with
+        the same `order_key` keep their order.
+        """
+        fields = c.push_fields(delay, self._partition_count, order_key)
+        fields["struct_bytes"] = ctypes.sizeof(c.CRequest)
         kind = Kind.PUSH_LONG if self._is_long else Kind.PUSH
-        return self._call(kind, timeout, lambda state: int(state.id), delay_ms=delay_ms, **with_data(data))
+        return self._call(kind, timeout, lambda state: int(state.id), **fields, **with_data(data))
 
     def _take(self, wait: float, timeout: float | None) -> Call[Any]:
         """The first waiting job; None if there is none after `wait` seconds. The wait goes on through an outage."""
@@ -307,7 +314,7 @@ class BaseQueue:
         return self._call(Kind.COUNT, timeout, lambda state: JobCounts(state.waiting_count, state.taken_count))
 
     def _jobs(self, *, timeout: float | None = None) -> Call[list[JobStatus]]:
-        """All jobs, in the queue's order, including the dead ones."""
+        """All jobs, including the dead ones: in the queue's order, one partition after the other."""
         jobs: list[JobStatus] = []
 
         def status_of(job: c.CJob) -> JobStatus:
@@ -374,13 +381,15 @@ class BaseClient(Generic[L, E, Q, G, X]):
         max_attempts: int | None = None,
         auto_renew: bool = False,
         long: bool = False,
+        partitions: int | None = None,
     ) -> Q:
         """
         The queue in this register. A job whose lease ends is given out again, up to `max_attempts` times in all.
-        With `long`, a push makes the queue long: its backlog may then exceed 1 MiB.
+        With `long`, a push makes the queue long: its backlog may then exceed 1 MiB. With `partitions` (2, 4, 8, 16,
+        32 or 64), the first push creates a long queue with so many registers, whose writers do not wait for each other.
         """
         queue = self._Queue(self, key, lease, timeout, max_attempts, auto_renew)
-        queue._is_long = long
+        queue._is_long, queue._partition_count = long, c.partition_count(partitions)
         return queue
 
     def log(self, name: str | bytes, *, timeout: float | None = None) -> G:

@@ -19,6 +19,7 @@ Path = Union[str, "os.PathLike[str]"]
 
 NO_WAIT, FOREVER = 0, 0xFFFFFFFF
 HUB_COUNT_MAX = 64
+PARTITION_COUNT_MAX = 64
 NOT_FOUND, STALE, BUSY = 1, 2, 5
 RUNNING, PAUSED, ENDED = 0, 1, 2
 REPORT, BORROW, LIMIT, PREFIX = 1, 2, 4, 8
@@ -238,6 +239,18 @@ class CRequest(ctypes.Structure):
         ("upload", c_char_p),
         ("parts", POINTER(CPart)),
         ("part_count", c_size_t),
+        ("order_key", c_char_p),
+        ("order_key_bytes", c_size_t),
+        ("partition_count", c_uint64),
+    ]
+
+
+class CPushOptions(ctypes.Structure):
+    _fields_ = [
+        ("struct_bytes", c_size_t),
+        *_fields(c_uint32, "timeout_ms delay_ms flags partition_count"),
+        ("order_key", c_char_p),
+        ("order_key_bytes", c_size_t),
     ]
 
 
@@ -264,7 +277,7 @@ class CCall(ctypes.Structure):
         ("is_repeat", c_bool),
         ("object", POINTER(CObjectInfo)),
         *_sized(c_void_p, "room"),
-        ("freed_bytes", c_uint64),
+        *_fields(c_uint64, "freed_bytes partition_count"),
     ]
 
 
@@ -379,7 +392,7 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_txn_save": (c_int, [c_void_p, POINTER(c_void_p)]),
     "areg_txn_put": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, c_uint64]),
     "areg_txn_del": (c_int, [c_void_p, c_char_p, c_size_t]),
-    "areg_txn_push": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, c_uint32, c_uint32]),
+    "areg_txn_push_with": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, POINTER(CPushOptions)]),
     "areg_txn_reply": (c_int, [c_void_p, c_char_p, c_size_t]),
     "areg_txn_detail": (c_char_p, [c_void_p]),
     "areg_txn_ref": (c_void_p, [c_void_p]),
@@ -513,6 +526,19 @@ def wait_milliseconds(wait: float, what: str = "a time to wait") -> int:
     if not wait >= 0:
         raise ValueError(f"{what} must be 0 seconds or more")
     return milliseconds(wait) if wait else NO_WAIT
+
+
+def partition_count(partitions: int | None) -> int:
+    return 0 if partitions is None else integer("partitions", partitions, 2, PARTITION_COUNT_MAX)
+
+
+def push_fields(delay: float, partitions: int, order_key: str | bytes | None) -> dict[str, Any]:
+    """What a push has in common in a call and in a transaction."""
+    fields: dict[str, Any] = {"delay_ms": wait_milliseconds(delay, "a delay"), "partition_count": partitions}
+    if order_key is not None:
+        name = key_bytes(order_key)
+        fields.update(order_key=name, order_key_bytes=len(name))
+    return fields
 
 
 def seconds(time_ms: int) -> float:

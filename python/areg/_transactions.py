@@ -107,10 +107,21 @@ class BaseTransaction:
 
     __setitem__, __delitem__ = put, delete
 
-    def push(self, queue: str | bytes, data: Data, *, delay: float = 0, long: bool = False) -> None:
-        """Add a job in the commit, like client.queue(queue, long=long).push(data, delay=delay), but without its id."""
-        name, content, delay_ms = c.key_bytes(queue), c.data_bytes(data), c.wait_milliseconds(delay, "a delay")
-        self._use(lib.areg_txn_push, name, len(name), content, len(content), delay_ms, PUSH_LONG if long else 0)
+    def push(
+        self,
+        queue: str | bytes,
+        data: Data,
+        *,
+        delay: float = 0,
+        long: bool = False,
+        partitions: int | None = None,
+        order_key: str | bytes | None = None,
+    ) -> None:
+        """Add a job in the commit, without returning its id. The options are those of Client.queue() and its push()."""
+        name, content = c.key_bytes(queue), c.data_bytes(data)
+        fields = c.push_fields(delay, c.partition_count(partitions), order_key)
+        options = c.CPushOptions(ctypes.sizeof(c.CPushOptions), flags=PUSH_LONG if long else 0, **fields)
+        self._use(lib.areg_txn_push_with, name, len(name), content, len(content), options)
 
     def save(self) -> bytes:
         """The tags that were read, the writes and the jobs, for transaction(saved) in any process. Not encrypted."""

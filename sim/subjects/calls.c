@@ -50,6 +50,16 @@ void calls_expect_value(struct sim *sim, size_t value_bytes)
     sim->piece_bytes = u64_max(sim->piece_bytes, 64 + value_bytes / 16);
 }
 
+/* Few partitions get backlogs. Many need more reads at once than a call has slots. */
+uint32_t calls_partition_count(struct sim *sim)
+{
+    enum { PADDING_BYTES = 8 << 10 };
+    static const uint32_t counts[] = {2, 2, 4, AREG_PARTITION_COUNT_MAX};
+    const uint32_t count = sim->options.seed % 3 == 0 ? counts[random_below(&sim->random, 4)] : 0;
+    sim->room_bytes += (size_t)count * PADDING_BYTES;
+    return count;
+}
+
 struct sim_calls *calls_create(struct sim *sim)
 {
     struct sim_calls *calls = calls_allocate(sizeof *calls);
@@ -170,7 +180,7 @@ static void leave_turns(struct sim *sim, struct sim_call *call)
 {
     struct turns *turns = &sim->calls->turns[call->client_index];
     unsigned kept_count = 0;
-    if (turns->count > 0 && !call->machine.result.error)
+    if (turns->count > 0 && !call->machine.result.error && !call->machine.queue.partitions) /* These have no order. */
         check_order(sim, turns, call);
     for (unsigned i = 0; i < turns->count; i++)
         if (turns->calls[i] != call)
@@ -303,6 +313,10 @@ static bool submit_with_faults(struct runner *runner, struct client *engine, str
     struct sim *sim = runner->driver.arg;
     struct sim_call *call = runner->machine;
     struct client_op *op = &submission->op;
+    if (partitions_have_hint(&call->machine)) {
+        submission->error = AREG_ESTALE;
+        return true;
+    }
     combine(sim, call, op);
     const uint64_t delay_ns = sim->objects ? objects_strike(sim, call) : transactions_strike(sim, call);
     if (delay_ns == 0) {

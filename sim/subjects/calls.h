@@ -85,6 +85,8 @@ void calls_client_died(struct sim *sim, uint32_t client_index);
 void calls_begin_inner(struct sim *sim, const struct sim_call *outer, struct areg_call_request *request);
 /** With this chance each, let the client die, or cancel the call, during the operation that it submits now. */
 void calls_strike(struct sim *sim, struct sim_call *call, unsigned permyriad);
+/** How many partitions the queues of this run have; 0: none. */
+uint32_t calls_partition_count(struct sim *sim);
 /** Zeroed memory. */
 void *calls_allocate(size_t bytes);
 /** Let hosts and links cope with values of this size. */

@@ -4,15 +4,24 @@
  */
 #include "sim/inside.h"
 
+#include "client/call/coordination/partitions.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 enum { JOB_MAX = 150, TOKEN_MAX = 4096, JOB_BYTES_MAX = 1400 };
+/* Tokens rise within each partition, which their first byte names. */
+enum { SERIES_SHIFT = 56, SERIES_COUNT = 256 };
 
 /** A job's data begins with its index. Times are true ones, and 0 means "not yet". */
 struct sim_job {
     uint64_t id; /* as its push has returned it */
+    uint64_t push_begin_ns;
     uint64_t pushed_ns;
+    const char *order_key; /* NULL: it has no place in any order */
+    bool is_delayed;
+    uint64_t first_token; /* of the first lease that any client has seen it with */
+    uint64_t missed_ns;   /* when a take that began after its push has found no job */
     uint64_t finished_ns;
     uint64_t due_wall_ms;
     bool has_failed;       /* its push has no effect */
@@ -30,10 +39,11 @@ struct holder {
     struct lease_end end;
     const struct lease_end *kept_end; /* instead of `end`, while a keep runs */
     uint64_t overtaken_ns;            /* when another client got the lease; 0: never */
+    struct partition_hints hints;
     /* Of its running call. */
     uint8_t listed[JOB_MAX]; /* how often it has shown each job */
     bool has_pages;
-    uint64_t token_floor;
+    uint64_t token_floors[SERIES_COUNT];
     uint64_t found_token;   /* its own, in a value that it has read */
     uint64_t written_token; /* of the last lease that it may have written */
     bool is_stored;         /* that lease is in the last value that it has read or written */
@@ -43,7 +53,8 @@ struct leases {
     bool is_queue;
     uint32_t part_bytes; /* of a long queue's backlog; 0: the queue stays short */
     uint32_t attempt_max;
-    uint64_t token_max;
+    uint32_t partition_count;
+    uint64_t token_maxes[SERIES_COUNT];
     uint32_t token_count;
     uint64_t tokens[TOKEN_MAX]; /* the latest ones */
     uint32_t job_count;
@@ -68,13 +79,14 @@ static uint32_t left_ms_of(const struct sim *sim, const struct leases *leases, u
 
 static void check_token(struct sim *sim, struct leases *leases, const struct holder *holder)
 {
-    bool is_new = holder->token > holder->token_floor;
+    const size_t series = holder->token >> SERIES_SHIFT;
+    bool is_new = holder->token > holder->token_floors[series];
     for (uint32_t i = 0; i < u64_min(leases->token_count, TOKEN_MAX); i++)
         is_new &= leases->tokens[i] != holder->token;
     if (!is_new)
         broken(sim, "token", "token %" PRIu64 " was given out twice, or after a larger one", holder->token);
     leases->tokens[leases->token_count++ % TOKEN_MAX] = holder->token;
-    leases->token_max = u64_max(leases->token_max, holder->token);
+    leases->token_maxes[series] = u64_max(leases->token_maxes[series], holder->token);
 }
 
 /* The call has obtained or renewed a lease. */
@@ -108,7 +120,8 @@ static void check_keep(struct sim *sim, const struct sim_call *call, const struc
         broken(sim, "lease", "the keep of token %" PRIu64 " gave up with lease left", holder->token);
 }
 
-static bool stores_lease(struct slice value, uint64_t token)
+/* `series`: what a token has beside the number that this register stores. */
+static bool stores_lease(struct slice value, uint64_t series, uint64_t token)
 {
     struct stored_job job;
     struct stored_queue queue;
@@ -116,24 +129,45 @@ static bool stores_lease(struct slice value, uint64_t token)
         return lease_is_held_by(&job.lease, token);
     CHECK(stored_queue_decode(value, &queue));
     for (struct bytes_reader reader = bytes_reader_on(queue.jobs.at, queue.jobs.bytes); stored_job_get(&reader, &job);)
-        if (lease_is_held_by(&job.lease, token))
+        if (lease_is_held_by(&job.lease, token ^ series))
             return true;
     return false;
+}
+
+static void note_leases(struct leases *leases, struct slice value, uint64_t series)
+{
+    struct stored_job job;
+    struct stored_queue queue;
+    CHECK(stored_queue_decode(value, &queue));
+    for (struct bytes_reader reader = bytes_reader_on(queue.jobs.at, queue.jobs.bytes);
+         stored_job_get(&reader, &job);) {
+        uint32_t index;
+        memcpy(&index, job.value.at, sizeof index);
+        if (index < JOB_MAX && job.lease.lease_ms > 0 && !leases->jobs[index].first_token)
+            leases->jobs[index].first_token = job.lease.token | series;
+    }
 }
 
 static void watch(struct sim *sim, const struct sim_call *call, enum client_op_kind kind, struct slice value)
 {
     (void)sim;
-    struct holder *holder = &((struct leases *)call->state)->holders[call->client_index];
-    if (!slice_equal(call->machine.step.op.key, call->machine.key))
-        return; /* a register of the backlog */
+    struct leases *leases = call->state;
+    struct holder *holder = &leases->holders[call->client_index];
+    const struct machine *machine = &call->machine;
+    struct stored_root root;
+    if (!slice_equal(machine->step.op.key, machine->key) || stored_root_decode(value, &root) ||
+        (machine->queue.partitions && looks_are_running(machine->queue.partitions->looks)))
+        return; /* a register of the backlog, a root, or any partition */
     /* After a lost race, the winner has the call's token, and a sweep of the backlog writes that lease again. */
-    const uint64_t token = call->machine.token;
-    if (kind == CLIENT_GET && stores_lease(value, token))
+    const uint64_t token = partitions_show_token(machine);
+    const uint64_t series = token ^ machine->token;
+    if (kind == CLIENT_GET && stores_lease(value, series, token))
         holder->found_token = token;
     if (kind == CLIENT_PUT && token != holder->found_token)
         holder->written_token = token;
-    holder->is_stored = stores_lease(value, holder->written_token);
+    holder->is_stored = stores_lease(value, series, holder->written_token);
+    if (leases->is_queue)
+        note_leases(leases, value, series);
 }
 
 /* ---------------------------------------------------------------- jobs */
@@ -162,6 +196,27 @@ static uint32_t check_job(struct sim *sim, const struct sim_call *call, uint64_t
     return index;
 }
 
+/* The job has its first lease, so it has been waiting ever since its push. */
+static void check_first_take(struct sim *sim, const struct sim_call *call, uint32_t index)
+{
+    const struct leases *leases = call->state;
+    const struct sim_job *job = &leases->jobs[index];
+    if (job->missed_ns && job->missed_ns < call->begin_ns)
+        broken(sim, "job", "a take has found no job while job %u was waiting", index);
+    for (const struct sim_job *other = leases->jobs; job->order_key && other < job; other++)
+        if (other->order_key == job->order_key && !other->is_delayed && other->pushed_ns &&
+            other->pushed_ns < job->push_begin_ns && !other->first_token)
+            broken(sim, "job", "job %u was taken before an earlier job of its order", index);
+}
+
+static void note_miss(const struct sim *sim, const struct sim_call *call)
+{
+    struct leases *leases = call->state;
+    for (struct sim_job *job = leases->jobs; job < leases->jobs + leases->job_count; job++)
+        if (job->pushed_ns && job->pushed_ns < call->begin_ns && !job->missed_ns)
+            job->missed_ns = sim->now_ns;
+}
+
 static uint32_t check_take(struct sim *sim, const struct sim_call *call)
 {
     struct leases *leases = call->state;
@@ -170,6 +225,8 @@ static uint32_t check_take(struct sim *sim, const struct sim_call *call)
     struct sim_job *job = &leases->jobs[index];
     if (has_true_clocks(sim) && calls_now(sim, call->client_index).wall_ms < job->due_wall_ms)
         broken(sim, "job", "job %u was taken before its delay was over", index);
+    if (result->attempt == 1 && job->first_token == result->token && !job->is_delayed)
+        check_first_take(sim, call, index);
     if (leases->attempt_max > 0 && u64_max(++job->take_count, result->attempt) > leases->attempt_max)
         broken(sim, "job", "job %u was taken more than %u times", index, leases->attempt_max);
     return index;
@@ -212,6 +269,8 @@ static void check_obtaining(struct sim *sim, const struct sim_call *call, struct
     const struct areg_call *result = &call->machine.result;
     if (result->error == AREG_ECANCELED && holder->is_stored)
         broken(sim, "cancel", "a canceled call has left the lease of token %" PRIu64, holder->written_token);
+    if (result->error == AREG_ENOTFOUND)
+        note_miss(sim, call);
     if (result->error)
         return;
     holder->token = result->token;
@@ -259,6 +318,20 @@ static uint32_t draw_delay_ms(struct sim *sim)
     return random_below(&sim->random, 3) ? 0 : calls_draw_ms(sim);
 }
 
+/* Without partitions, all jobs have one order. */
+static void draw_route(struct sim *sim, const struct sim_call *call, struct areg_call_request *request)
+{
+    static const char *const order_keys[] = {"anna", "ben", "cleo", NULL, NULL, NULL};
+    struct leases *leases = call->state;
+    struct sim_job *job = &leases->jobs[leases->job_count - 1];
+    job->push_begin_ns = sim->now_ns;
+    job->is_delayed = request->delay_ms > 0;
+    job->order_key = order_keys[leases->partition_count ? random_below(&sim->random, 6) : 0];
+    request->order_key = job->order_key;
+    request->order_key_bytes = job->order_key ? strlen(job->order_key) : 0;
+    request->partition_count = leases->partition_count;
+}
+
 static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_call_request *request)
 {
     struct leases *leases = call->state;
@@ -269,6 +342,7 @@ static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_
     request->data_bytes = job_bytes(leases, index);
     request->delay_ms = makes_long ? 0 : draw_delay_ms(sim);
     leases->jobs[index].due_wall_ms = call->begin.wall_ms + request->delay_ms;
+    draw_route(sim, call, request);
 }
 
 /* A holder goes on after its lease has ended, as a slow one does. */
@@ -304,7 +378,8 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     const uint64_t dice = random_below(&sim->random, 8);
     if (holder->life != life)
         *holder = (struct holder){.life = life};
-    holder->token_floor = leases->token_max;
+    memcpy(holder->token_floors, leases->token_maxes, sizeof holder->token_floors);
+    options->partition_hints = &holder->hints;
     holder->found_token = holder->written_token = holder->overtaken_ns = 0;
     holder->is_stored = holder->has_pages = false;
     memset(holder->listed, 0, sizeof holder->listed);
@@ -346,6 +421,7 @@ static void *create_queue(struct sim *sim)
     struct leases *leases = calls_allocate(sizeof *leases);
     leases->is_queue = true;
     leases->attempt_max = (uint32_t)random_below(&sim->random, 4);
+    leases->partition_count = calls_partition_count(sim);
     calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t)));
     return leases;
 }

@@ -17,6 +17,7 @@ struct order_job {
     unsigned queue;
     uint32_t data_bytes; /* the data begins with the job's index among all jobs */
     uint32_t delay_ms;
+    const char *order_key;
     uint64_t id;           /* 0: it was not seen yet */
     unsigned finish_count; /* calls that are running, or may have had effect */
     unsigned listed_count; /* at the end of the run */
@@ -48,6 +49,8 @@ struct clerk {
 struct orders {
     uint32_t part_bytes;
     uint32_t push_flags;
+    uint32_t partition_count;
+    struct partition_hints hints[SIM_CLIENT_MAX];
     unsigned final_count; /* of calls */
     uint32_t order_count;
     struct order orders[ORDER_MAX];
@@ -68,8 +71,13 @@ static void fill(const struct orders *orders, struct clerk *clerk, struct areg_t
         const struct order_job *job = &order->jobs[i];
         const char *queue = queue_names[job->queue];
         const uint32_t data[JOB_BYTES_MAX / sizeof(uint32_t)] = {clerk->order * JOBS_PER_ORDER_MAX + i};
-        CHECK(transaction_push(txn, queue, strlen(queue), data, job->data_bytes, job->delay_ms, orders->push_flags) ==
-              AREG_OK);
+        const struct areg_push_options options = {.delay_ms = job->delay_ms,
+                                                  .flags = orders->push_flags,
+                                                  .partition_count = orders->partition_count,
+                                                  .order_key = job->order_key,
+                                                  .order_key_bytes = job->order_key ? 1 : 0};
+        CHECK(transaction_push(txn, slice_borrow(queue, strlen(queue)), slice_borrow(data, job->data_bytes),
+                               &options) == AREG_OK);
     }
     clerk->is_committing = true;
 }
@@ -108,8 +116,9 @@ static void take_commit(const struct sim_call *call, struct clerk *clerk)
     clerk->loaded = NULL;
 }
 
-static void draw_order(struct sim *sim, struct order *order)
+static void draw_order(struct sim *sim, const struct orders *orders, struct order *order)
 {
+    static const char *const order_keys[] = {"a", "b", NULL, NULL};
     order->has_request = random_below(&sim->random, 3) == 0;
     order->reads_stock = random_below(&sim->random, 4) == 0;
     order->job_count = random_below(&sim->random, 3) ? 1 : (unsigned)draw_between(sim, 2, JOBS_PER_ORDER_MAX);
@@ -117,6 +126,7 @@ static void draw_order(struct sim *sim, struct order *order)
         job->queue = random_below(&sim->random, 6) == 0;
         job->data_bytes = JOB_BYTES_MAX - (uint32_t)random_below(&sim->random, 4) * 300;
         job->delay_ms = random_below(&sim->random, 12) ? 0 : calls_draw_ms(sim);
+        job->order_key = orders->partition_count ? order_keys[random_below(&sim->random, 4)] : NULL;
     }
 }
 
@@ -125,7 +135,7 @@ static void ask_order(struct sim *sim, struct orders *orders, struct clerk *cler
 {
     const bool may_repeat = orders->order_count > 0 && orders->orders[orders->order_count - 1].has_request;
     if (!may_repeat || random_below(&sim->random, 2))
-        draw_order(sim, &orders->orders[orders->order_count++]);
+        draw_order(sim, orders, &orders->orders[orders->order_count++]);
     *clerk = (struct clerk){.life = clerk->life, .order = orders->order_count - 1};
     struct order *order = &orders->orders[clerk->order];
     order->call_count++;
@@ -234,6 +244,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     if (clerk->life != sim->clients[call->client_index].life)
         *clerk = (struct clerk){.life = sim->clients[call->client_index].life};
     options->log = (struct log_sizes){orders->part_bytes, INLINE_BYTES_MAX};
+    options->partition_hints = &orders->hints[call->client_index];
     if (call->is_final) {
         const unsigned index = orders->final_count++;
         request->kind = index < QUEUE_COUNT ? AREG_CALL_QUEUE_LIST : AREG_CALL_LIST;
@@ -266,6 +277,7 @@ static void *create(struct sim *sim)
     struct orders *orders = calls_allocate(sizeof *orders);
     orders->part_bytes = (uint32_t)draw_between(sim, 1024, 4096);
     orders->push_flags = random_below(&sim->random, 4) ? AREG_PUSH_LONG : 0;
+    orders->partition_count = calls_partition_count(sim);
     /* An intent has the queue twice. */
     calls_expect_value(sim, (size_t)2 * ORDER_MAX * JOBS_PER_ORDER_MAX * (JOB_HEADER_BYTES + JOB_BYTES_MAX));
     return orders;

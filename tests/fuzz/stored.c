@@ -35,6 +35,12 @@ static void recode(struct slice value, struct bytes_writer *writer)
         for (struct stored_job job; stored_job_get(&reader, &job);)
             stored_job_put(writer, &job);
     }
+    struct stored_root root;
+    if (stored_root_decode(value, &root)) {
+        struct slice again = stored_root_encode(root);
+        bytes_put_raw(writer, again.at, again.bytes);
+        slice_unref(&again);
+    }
     if (log_part_init(&part, value) == AREG_OK) {
         log_header_put(writer, &part.header);
         for (unsigned place = 1; place <= part.header.count; place++) {

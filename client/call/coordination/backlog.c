@@ -122,7 +122,8 @@ static struct slice wrap_head(struct machine *machine, struct slice head)
     queue.is_long = true;
     stored->head = head;
     if (backlog->request.kind == LOG_APPEND) {
-        machine->result.id = queue.last_token = backlog->id;
+        queue.last_token = backlog->id;
+        machine->result.id = partitions_show_id(machine, backlog->id);
         backlog_count_job(stored, machine->data.bytes);
     } else if (log_part_init(&part, head) == AREG_OK) {
         stored->unswept_bytes = part.header.swept < part.header.trimmed;
@@ -476,10 +477,7 @@ static void after_listed(struct machine *machine, enum areg_error error, const c
 static void list_more(struct machine *machine, const struct machine_outcome *outcome)
 {
     const uint64_t position = machine->queue.backlog->batch_position;
-    machine->result.count = 0;
-    free(machine->queue.jobs);
-    machine->result.jobs = machine->queue.jobs = NULL;
-    slice_unref(&machine->value);
+    queue_drop_jobs(machine);
     machine_restart_timeout(machine);
     if (outcome->error)
         machine_end(machine, outcome->error, outcome->detail);
@@ -505,7 +503,7 @@ static void after_listed(struct machine *machine, enum areg_error error, const c
     else if (error == AREG_ESTALE && !backlog->is_gone && backlog->request.position > 0)
         read_batch(machine, 0, after_listed);
     else
-        machine_end(machine, error == AREG_ESTALE ? AREG_OK : error, error == AREG_ESTALE ? "" : detail);
+        lease_after_update(machine, error == AREG_ESTALE ? AREG_OK : error, error == AREG_ESTALE ? "" : detail);
 }
 
 /* ---------------------------------------------------------------- dropping lost jobs, and deleting */
@@ -539,12 +537,19 @@ bool backlog_gets_job(const struct stored_queue *queue, size_t more_bytes)
     return queue->backlog.count > 0 || queue->jobs.bytes + more_bytes >= FRONT_BYTES;
 }
 
+/* A push that asks for partitions where there are none is left to the edit, which refuses it. */
+bool backlog_gets_push(const struct machine *machine, const struct stored_queue *queue)
+{
+    return queue_becomes_long(machine, queue) && machine->request.delay_ms == 0 && backlog_gets_job(queue, 0) &&
+           machine->queue.route.partition_count <= machine->queue.partition.count;
+}
+
 static bool needs_backlog(const struct machine *machine, const struct stored_queue *queue)
 {
     const struct areg_call_request *request = &machine->request;
     const bool has_jobs = queue->backlog.count > 0;
     if (request->kind == AREG_CALL_QUEUE_PUSH)
-        return (queue->is_long || machine->queue.makes_long) && request->delay_ms == 0 && backlog_gets_job(queue, 0);
+        return backlog_gets_push(machine, queue);
     if (request->kind == AREG_CALL_QUEUE_DELETE || (is_take(machine) && lease_action_of(machine) == LEASE_OBTAIN))
         return has_jobs || queue->backlog.unswept_bytes > 0;
     return has_jobs && (is_listing(machine) || (request->kind == AREG_CALL_QUEUE_DROP && request->id == 0));
@@ -558,8 +563,11 @@ bool backlog_takes_over(struct machine *machine, const struct machine_outcome *o
         machine->queue.backlog->obstacle = AREG_OK;
         machine->queue.backlog->batch_count = 0;
     }
-    if (machine->kind->family->edit != edit_queue || outcome->error || !stored_queue_decode(outcome->value, &queue) ||
-        !needs_backlog(machine, &queue))
+    if (machine->kind->family->edit != edit_queue)
+        return false;
+    if (partitions_take_over(machine, outcome))
+        return true;
+    if (outcome->error || !stored_queue_decode(outcome->value, &queue) || !needs_backlog(machine, &queue))
         return false;
     machine->queue.backlog =
         machine->queue.backlog ? machine->queue.backlog : calloc(1, sizeof *machine->queue.backlog);
@@ -587,6 +595,7 @@ void backlog_fini(struct machine *machine)
     slice_unref(&backlog->value);
     slice_unref(&backlog->batch);
     free(backlog);
+    machine->queue.backlog = NULL;
 }
 
 void backlog_check_state(const struct machine *machine)

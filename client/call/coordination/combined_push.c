@@ -22,7 +22,8 @@ static struct slice head_with_job(struct machine *machine, struct slice head, ui
 static void add_to_backlog(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
-    machine->result.id = queue->last_token = edit_next_token(edit, queue->last_token);
+    queue->last_token = edit_next_token(edit, queue->last_token);
+    machine->result.id = partitions_show_id(machine, queue->last_token);
     queue->backlog.head = head_with_job(machine, queue->backlog.head, queue->last_token);
     backlog_count_job(&queue->backlog, machine->data.bytes);
     struct bytes_writer writer;
@@ -38,7 +39,7 @@ void combine_push(struct edit *edit)
     struct stored_queue queue;
     if (!stored_queue_decode(edit->value, &queue))
         return;
-    if ((queue.is_long || machine->queue.makes_long) && machine->request.delay_ms == 0 && backlog_gets_job(&queue, 0))
+    if (backlog_gets_push(machine, &queue))
         add_to_backlog(edit, &queue);
     else
         combine_edit(edit);

@@ -178,13 +178,15 @@ static void after_obtaining(struct machine *machine, enum areg_error error, cons
     } else if (error) {
         end_without_lease(machine, error, detail);
     } else {
-        machine->result.token = machine->token;
+        machine->result.token = partitions_show_token(machine);
         machine_end(machine, AREG_OK, detail);
     }
 }
 
 void lease_after_update(struct machine *machine, enum areg_error error, const char *detail)
 {
+    if (partitions_go_on(machine, error, detail))
+        return;
     const enum lease_action action = lease_action_of(machine);
     const bool has_new_lease = !error && (action == LEASE_OBTAIN || action == LEASE_RENEW);
     if (has_new_lease)

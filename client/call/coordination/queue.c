@@ -4,6 +4,7 @@
  */
 #include "client/call/coordination/queue.h"
 
+#include "client/call/coordination/partitions.h"
 #include "core/base/minmax.h"
 
 #include <stdlib.h>
@@ -60,20 +61,50 @@ const char *queue_why_full(const struct stored_queue *queue, size_t more_bytes)
                             "make the queue long (areg queue push --long, long=True, areg_queue_push_long())";
 }
 
+bool queue_becomes_long(const struct machine *machine, const struct stored_queue *queue)
+{
+    return queue->is_long || machine->queue.makes_long || machine->queue.partition.count > 0;
+}
+
 static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
-    queue->is_long |= machine->queue.makes_long;
+    const struct call_fault fault =
+        partitions_check_push((struct stored_root){machine->queue.partition.count, false}, machine->queue.route);
+    if (fault.error)
+        return edit_refuse(edit, fault.error, fault.detail);
+    queue->is_long = queue_becomes_long(machine, queue);
     const char *why_full = queue_why_full(queue, JOB_HEADER_BYTES + machine->data.bytes);
     if (why_full)
         return edit_refuse(edit, AREG_EFULL, why_full);
-    machine->result.id = queue->last_token = edit_next_token(edit, queue->last_token);
+    queue->last_token = edit_next_token(edit, queue->last_token);
+    machine->result.id = partitions_show_id(machine, queue->last_token);
     const struct stored_job job = {
-        .id = machine->result.id, .lease = queue_delay(machine, machine->request.delay_ms), .value = machine->data};
+        .id = queue->last_token, .lease = queue_delay(machine, machine->request.delay_ms), .value = machine->data};
     return write_queue(edit, queue, &job, (struct slice){0}, true);
 }
 
 /* ---------------------------------------------------------------- looking */
+
+void queue_count_jobs(struct machine *machine, const struct stored_queue *queue)
+{
+    struct areg_call *result = &machine->result;
+    struct stored_job job;
+    result->waiting_count += queue->backlog.count;
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);) {
+        const enum areg_job_state state = stored_job_state(&job, machine->time.wall_ms);
+        result->waiting_count += state == AREG_JOB_WAITING;
+        result->taken_count += state == AREG_JOB_TAKEN || state == AREG_JOB_DELAYED;
+    }
+}
+
+void queue_drop_jobs(struct machine *machine)
+{
+    machine->result.count = 0;
+    free(machine->queue.jobs);
+    machine->result.jobs = machine->queue.jobs = NULL;
+    slice_unref(&machine->value);
+}
 
 enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue)
 {
@@ -82,12 +113,9 @@ enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *qu
     const uint64_t now_ms = machine->time.wall_ms;
     struct stored_job job;
     size_t count = 0;
-    result->waiting_count += queue->backlog.count;
-    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job); count++) {
-        const enum areg_job_state state = stored_job_state(&job, now_ms);
-        result->waiting_count += state == AREG_JOB_WAITING;
-        result->taken_count += state == AREG_JOB_TAKEN || state == AREG_JOB_DELAYED;
-    }
+    queue_count_jobs(machine, queue);
+    for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);)
+        count++;
     if (machine->request.kind == AREG_CALL_QUEUE_COUNT || count == 0)
         return AREG_OK;
     result->jobs = machine->queue.jobs = calloc(count, sizeof *machine->queue.jobs);
@@ -95,7 +123,7 @@ enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *qu
         return AREG_ENOMEM;
     machine->value = slice_ref(edit->value);
     for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);)
-        machine->queue.jobs[result->count++] = (struct areg_job_status){.id = job.id,
+        machine->queue.jobs[result->count++] = (struct areg_job_status){.id = partitions_show_id(machine, job.id),
                                                                         .state = stored_job_state(&job, now_ms),
                                                                         .attempt = job.attempt,
                                                                         .left_ms = lease_running_ms(&job.lease, now_ms),
@@ -123,7 +151,7 @@ static enum areg_error hand_out(struct machine *machine, struct stored_job *job)
     slice_unref(&copy);
     job->lease = lease_new(machine);
     job->attempt += job->attempt < UINT32_MAX;
-    machine->result.id = job->id;
+    machine->result.id = partitions_show_id(machine, job->id);
     machine->result.attempt = job->attempt;
     return AREG_OK;
 }
@@ -153,7 +181,7 @@ static void put_jobs(struct machine *machine, const struct stored_queue *queue, 
 static enum areg_error take_job(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
-    enum areg_error error = edit_refuse(edit, AREG_ENOTFOUND, "no job is waiting in the queue");
+    enum areg_error error = edit_refuse(edit, AREG_ENOTFOUND, QUEUE_EMPTY_TEXT);
     struct bytes_reader reader = jobs_of(queue);
     struct stored_job job;
     do {
@@ -183,7 +211,7 @@ static bool split_at_job(const struct machine *machine, struct stored_queue *que
     const bool has_token = lease_action_of(machine) != LEASE_NONE;
     for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, job);) {
         if (has_token ? lease_is_held_by(&job->lease, machine->token) && machine->token != JOB_TOKEN_NOBODY
-                      : job->id == machine->request.id) {
+                      : partitions_show_id(machine, job->id) == machine->request.id) {
             *rest = slice_borrow(reader.at, reader.left_bytes);
             queue->jobs.bytes -= JOB_HEADER_BYTES + job->value.bytes + rest->bytes;
             return true;
@@ -206,7 +234,7 @@ static enum areg_error change_job(struct edit *edit, struct stored_queue *queue)
             queue->backlog.count > 0
                 ? "the queue has no job with this id, except perhaps in its backlog; a job there can be changed "
                   "only after the workers have reached it"
-                : "the queue has no job with this id");
+                : QUEUE_NO_JOB_TEXT);
     if (!is_found)
         return edit_refuse(edit, AREG_ESTALE,
                            "this token holds no job: it was finished, released, set aside, or taken again");
@@ -224,10 +252,23 @@ static enum areg_error change_job(struct edit *edit, struct stored_queue *queue)
     return write_queue(edit, queue, &job, rest, action == LEASE_END || action == LEASE_NONE);
 }
 
+/* partitions.c has left the call at the root. A token that leads there is one of an earlier queue. */
+static enum areg_error refuse_at_root(struct edit *edit, struct stored_root root)
+{
+    if (lease_action_of(edit->machine) > LEASE_OBTAIN)
+        return change_job(edit, &(struct stored_queue){0});
+    const struct call_fault fault = partitions_check_push(root, edit->machine->queue.route);
+    return fault.error ? edit_refuse(edit, fault.error, fault.detail)
+                       : edit_refuse(edit, AREG_EINVAL, QUEUE_FOREIGN_TEXT);
+}
+
 enum areg_error edit_queue(struct edit *edit)
 {
     const enum areg_call_kind kind = edit->machine->request.kind;
     struct stored_queue queue = {0};
+    struct stored_root root;
+    if (stored_root_decode(edit->value, &root))
+        return refuse_at_root(edit, root);
     if (edit->has_value && !stored_queue_decode(edit->value, &queue))
         return edit_refuse(edit, AREG_EINVAL, QUEUE_FOREIGN_TEXT);
     if (kind == AREG_CALL_QUEUE_COUNT || kind == AREG_CALL_QUEUE_LIST)
@@ -235,7 +276,7 @@ enum areg_error edit_queue(struct edit *edit)
     if (kind == AREG_CALL_QUEUE_PUSH)
         return push_job(edit, &queue);
     if (kind == AREG_CALL_QUEUE_DELETE) {
-        edit->deletes = edit->has_value;
+        edit->deletes = edit->has_value || edit->machine->queue.partition.count > 0;
         return AREG_OK;
     }
     if (lease_action_of(edit->machine) != LEASE_OBTAIN)
@@ -249,11 +290,14 @@ enum areg_error queue_init(struct machine *machine, const struct areg_call_reque
     machine->queue.makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
     if (machine->queue.makes_long)
         machine->request.kind = AREG_CALL_QUEUE_PUSH;
-    return AREG_OK;
+    if (machine->request.kind == AREG_CALL_QUEUE_PUSH)
+        machine->queue.route = partitions_route_of(request);
+    return machine->kind->lease > LEASE_OBTAIN ? partitions_follow_token(machine) : AREG_OK;
 }
 
 void queue_fini(struct machine *machine)
 {
     backlog_fini(machine);
+    partitions_fini(machine);
     free(machine->queue.jobs);
 }

@@ -1,5 +1,6 @@
 #include "client/call/coordination/stored.h"
 
+#include "client/call/coordination/partition_keys.h"
 #include "core/base/minmax.h"
 
 #include <inttypes.h>
@@ -11,6 +12,7 @@ static const char lock_magic[] = "areglck\1";
 static const char fenced_magic[] = "aregfnc\1";
 static const char queue_magic[] = "aregque\1";
 static const char long_queue_magic[] = "aregque\2";
+static const char root_magic[] = "aregque\3";
 static const char reply_magic[] = "aregrpl\1";
 static const uint8_t zeros[256];
 
@@ -209,6 +211,25 @@ bool stored_queue_decode(struct slice value, struct stored_queue *queue)
     while (stored_job_get(&reader, &job))
         continue;
     return bytes_reader_is_done(&reader) && queue->last_token < INT64_MAX;
+}
+
+struct slice stored_root_encode(struct stored_root root)
+{
+    uint8_t value[MAGIC_BYTES + 2];
+    struct bytes_writer writer = bytes_writer_on(value, sizeof value);
+    bytes_put_raw(&writer, root_magic, MAGIC_BYTES);
+    bytes_put_u8(&writer, (uint8_t)root.partition_count);
+    bytes_put_u8(&writer, root.is_deleting);
+    return slice_copy(slice_borrow(value, sizeof value));
+}
+
+bool stored_root_decode(struct slice value, struct stored_root *root)
+{
+    struct bytes_reader reader = reader_after(value, root_magic);
+    root->partition_count = bytes_get_u8(&reader);
+    const uint8_t is_deleting = bytes_get_u8(&reader);
+    root->is_deleting = is_deleting;
+    return bytes_reader_is_done(&reader) && partition_count_is_valid(root->partition_count) && is_deleting <= 1;
 }
 
 /* ---------------------------------------------------------------- replies */

@@ -8,6 +8,7 @@
  *   queue     "aregque", version 1 (u8), the last token or id (u64), jobs
  *   long      "aregque", version 2 (u8), the last token or id, count (u64), unswept_bytes, room_bytes, padding_bytes,
  *             head_bytes (u32), the padding (zeros), the head of a log (client/log/part.h), jobs
+ *   root      "aregque", version 3 (u8), the number of partitions, is_deleting (u8)
  *   job       id (u64), lease, attempt, data_bytes (u32), the data
  *   reply     "aregrpl", version 1 (u8), the reply of the transaction that has this request key
  *
@@ -55,6 +56,12 @@ struct stored_queue {
     struct stored_backlog backlog;
 };
 
+/** The register of a queue with partitions; see partitions.h. */
+struct stored_root {
+    uint32_t partition_count;
+    bool is_deleting;
+};
+
 struct stored_job {
     uint64_t id;
     struct lease lease;
@@ -85,6 +92,9 @@ size_t stored_queue_header_bytes(const struct stored_queue *queue);
 /** More jobs may be put after it. */
 void stored_queue_put(struct bytes_writer *writer, const struct stored_queue *queue);
 bool stored_queue_decode(struct slice value, struct stored_queue *queue);
+/** A counted slice. No owner: no memory. */
+struct slice stored_root_encode(struct stored_root root);
+bool stored_root_decode(struct slice value, struct stored_root *root);
 void stored_job_put(struct bytes_writer *writer, const struct stored_job *job);
 enum areg_job_state stored_job_state(const struct stored_job *job, uint64_t now_ms);
 /** False after the last job. */

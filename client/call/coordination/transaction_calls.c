@@ -441,12 +441,25 @@ static void after_pushes(struct machine *machine, enum areg_error error, struct 
     after_commit(machine, error, NULL);
 }
 
+/* In the sleep, the driver takes back the turn on the old key. */
+static void reroute(struct machine *machine, enum areg_error error, struct slice queue)
+{
+    error = pushes_route(machine, machine->transact->pushes);
+    slice_unref(&machine->transact->turn_key);
+    if (error)
+        after_pushes(machine, error, queue);
+    else
+        machine_sleep(machine, machine->time.now_ns, fetch_queues);
+}
+
 static void end_pushes(struct machine *machine, enum areg_error error, const char *detail)
 {
     machine_detail(machine, error, detail);
     machine->step.needs_turn = false;
     if (!error || (error == AREG_EMAYBE && !PLANTED(PLANT_PUSH_FREES_AFTER_MAYBE)))
         after_pushes(machine, error, (struct slice){0});
+    else if (pushes_need_routes(machine, machine->transact->pushes, error))
+        pushes_abandon(machine, machine->transact->pushes, error, reroute);
     else
         pushes_abandon(machine, machine->transact->pushes, error, after_pushes);
 }
@@ -477,7 +490,7 @@ static void after_prepare(struct machine *machine, enum areg_error error, struct
         name_key(machine, queue, error, machine->detail);
     if (machine->is_canceled)
         end_pushes(machine, AREG_ECANCELED, "");
-    else if (error == AREG_ESTALE)
+    else if (error == AREG_ESTALE && !pushes_need_routes(machine, machine->transact->pushes, error))
         repeat_commit(machine);
     else if (error)
         end_pushes(machine, error, NULL);
@@ -488,6 +501,7 @@ static void after_prepare(struct machine *machine, enum areg_error error, struct
 static void after_fetch(struct machine *machine, enum areg_error error, const char *detail)
 {
     const struct txn_key *request = machine->result.txn->state->request;
+    pushes_end_fetch(machine, machine->transact->pushes);
     if (error)
         end_pushes(machine, error, detail);
     else if (request && request->old.exists) /* It gets its reply, also if the queue is full by now. */
@@ -505,10 +519,11 @@ static void fetch_queues(struct machine *machine, const struct machine_outcome *
     }
     if (transact->turn_key.bytes == 0) { /* Like other pushes, it takes turns from the start. */
         slice_unref(&machine->key);
-        machine->key = slice_ref(machine->result.txn->jobs[0].queue);
+        machine->key = slice_ref(pushes_first_key(transact->pushes));
         transact->turn_key = slice_ref(machine->key);
         machine->step.needs_turn = true;
     }
+    pushes_begin_fetch(machine, transact->pushes);
     run(machine, txn_op_fetch(machine->result.txn->state), after_fetch);
 }
 

@@ -3,6 +3,7 @@
  */
 #include "client/call/coordination/transaction_state.h"
 
+#include "client/call/coordination/partitions.h"
 #include "client/call/coordination/stored.h"
 #include "codec/checksum.h"
 #include "core/base/bytes.h"
@@ -56,21 +57,18 @@ enum areg_error transaction_del(struct areg_txn *txn, const void *key, size_t ke
     return change(txn, slice_borrow(key, key_bytes), (struct txn_value){0});
 }
 
-enum areg_error transaction_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
-                                 size_t data_bytes, uint32_t delay_ms, uint32_t flags)
+enum areg_error transaction_push(struct areg_txn *txn, struct slice key, struct slice data,
+                                 const struct areg_push_options *options)
 {
     const enum areg_error error = transaction_check(txn);
     if (error)
         return error;
-    if (flags & ~AREG_PUSH_LONG)
+    if (options->flags & ~AREG_PUSH_LONG)
         return transaction_detail(txn, AREG_EINVAL, "a flag needs a later release of the library");
-    if (!data && data_bytes > 0)
+    if (!data.at && data.bytes > 0)
         return transaction_detail(txn, AREG_EINVAL, "the job is missing");
-    const struct areg_call_request push = {.kind = flags ? AREG_CALL_QUEUE_PUSH_LONG : AREG_CALL_QUEUE_PUSH,
-                                           .key = key,
-                                           .key_bytes = key_bytes,
-                                           .data_bytes = data_bytes,
-                                           .delay_ms = delay_ms};
+    struct areg_call_request push = call_push_request(key, options);
+    push.data_bytes = data.bytes;
     const struct call_fault fault = call_kind_of(push.kind)->check(&push);
     if (fault.error)
         return transaction_detail(txn, fault.error, fault.detail);
@@ -78,11 +76,12 @@ enum areg_error transaction_push(struct areg_txn *txn, const void *key, size_t k
         return transaction_detail(txn, AREG_ETOOBIG,
                                   "a transaction may push at most 128 jobs; push one job that adds the others");
     txn->jobs = txn->jobs ? txn->jobs : calloc(AREG_TXN_JOBS_MAX, sizeof *txn->jobs);
-    struct txn_job job = {.queue = slice_copy(slice_borrow(key, key_bytes)),
-                          .data = slice_copy(slice_borrow(data, data_bytes)),
-                          .delay_ms = delay_ms,
-                          .makes_long = flags != 0};
-    if (!txn->jobs || !job.queue.owner || job.data.bytes != data_bytes) {
+    struct txn_job job = {.queue = slice_copy(key),
+                          .data = slice_copy(data),
+                          .delay_ms = options->delay_ms,
+                          .makes_long = options->flags != 0,
+                          .route = partitions_route_of(&push)};
+    if (!txn->jobs || !job.queue.owner || job.data.bytes != data.bytes) {
         slice_unref(&job.queue);
         slice_unref(&job.data);
         return transaction_detail(txn, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
@@ -117,16 +116,29 @@ struct slice transaction_reply(const struct areg_txn *txn)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-/* The key (u16 and text), delay_ms (u32), the flags (u8), and the data after its size (u32). */
-enum { SAVED_JOB_BYTES = 2 + 4 + 1 + 4 };
+/*
+ * The key (u16 and text), delay_ms (u32), the flags (u8), and the data after its size (u32). With SAVED_HAS_ROUTE,
+ * which release 0.3.0 refuses, the number of partitions, has_key (u8) and the hash of the order key (u32) follow.
+ */
+enum { SAVED_JOB_BYTES = 2 + 4 + 1 + 4, SAVED_ROUTE_BYTES = 1 + 1 + 4, SAVED_HAS_ROUTE = 0x80 };
+
+static bool has_route(const struct txn_job *job)
+{
+    return job->route.partition_count > 0 || job->route.has_key;
+}
 
 static void save_job(struct bytes_writer *writer, const struct txn_job *job)
 {
     bytes_put_text(writer, job->queue.at, job->queue.bytes);
     bytes_put_u32(writer, job->delay_ms);
-    bytes_put_u8(writer, job->makes_long ? AREG_PUSH_LONG : 0);
+    bytes_put_u8(writer, (job->makes_long ? AREG_PUSH_LONG : 0) | (has_route(job) ? SAVED_HAS_ROUTE : 0));
     bytes_put_u32(writer, (uint32_t)job->data.bytes);
     bytes_put_raw(writer, job->data.at, job->data.bytes);
+    if (!has_route(job))
+        return;
+    bytes_put_u8(writer, (uint8_t)job->route.partition_count);
+    bytes_put_u8(writer, job->route.has_key);
+    bytes_put_u32(writer, job->route.key_hash);
 }
 
 static enum areg_error load_job(struct areg_txn *txn, struct bytes_reader *reader)
@@ -135,8 +147,17 @@ static enum areg_error load_job(struct areg_txn *txn, struct bytes_reader *reade
     const uint32_t delay_ms = bytes_get_u32(reader);
     const uint8_t flags = bytes_get_u8(reader);
     const struct slice data = bytes_get_slice(reader, bytes_get_u32(reader));
-    const enum areg_error error =
-        reader->failed ? AREG_EINVAL : transaction_push(txn, key.at, key.bytes, data.at, data.bytes, delay_ms, flags);
+    struct job_route route = {0};
+    if (flags & SAVED_HAS_ROUTE) {
+        route.partition_count = bytes_get_u8(reader);
+        route.has_key = bytes_get_u8(reader);
+        route.key_hash = bytes_get_u32(reader);
+    }
+    const struct areg_push_options options = {
+        .delay_ms = delay_ms, .flags = flags & ~(uint32_t)SAVED_HAS_ROUTE, .partition_count = route.partition_count};
+    const enum areg_error error = reader->failed ? AREG_EINVAL : transaction_push(txn, key, data, &options);
+    if (!error)
+        txn->jobs[txn->job_count - 1].route = route;
     return error == AREG_ETOOBIG ? AREG_EINVAL : error;
 }
 
@@ -154,7 +175,8 @@ enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved)
     const struct slice reply = transaction_reply(txn);
     size_t saved_bytes = 2 * sizeof(uint32_t) + keys.bytes + reply.bytes + sizeof(uint64_t);
     for (unsigned i = 0; i < txn->job_count; i++)
-        saved_bytes += SAVED_JOB_BYTES + txn->jobs[i].queue.bytes + txn->jobs[i].data.bytes;
+        saved_bytes += SAVED_JOB_BYTES + txn->jobs[i].queue.bytes + txn->jobs[i].data.bytes +
+                       (has_route(&txn->jobs[i]) ? SAVED_ROUTE_BYTES : 0);
     struct buffer *buffer = keys.owner ? buffer_create(saved_bytes) : NULL;
     if (buffer) {
         struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), saved_bytes);

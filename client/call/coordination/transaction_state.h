@@ -16,6 +16,7 @@ struct txn_job {
     struct slice data;  /* counted, unless empty */
     uint32_t delay_ms;
     bool makes_long;
+    struct job_route route;
 };
 
 struct areg_txn {
@@ -50,8 +51,8 @@ static inline enum areg_error transaction_detail(struct areg_txn *txn, enum areg
 enum areg_error transaction_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
                                 size_t data_bytes, uint64_t ttl_ms) MUST_USE;
 enum areg_error transaction_del(struct areg_txn *txn, const void *key, size_t key_bytes) MUST_USE;
-enum areg_error transaction_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
-                                 size_t data_bytes, uint32_t delay_ms, uint32_t flags) MUST_USE;
+enum areg_error transaction_push(struct areg_txn *txn, struct slice key, struct slice data,
+                                 const struct areg_push_options *options) MUST_USE;
 enum areg_error transaction_set_reply(struct areg_txn *txn, const void *data, size_t data_bytes) MUST_USE;
 struct areg_txn *transaction_ref(struct areg_txn *txn);
 void transaction_unref(struct areg_txn *txn);

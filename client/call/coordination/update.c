@@ -87,6 +87,8 @@ static bool may_exceed_quota(const struct machine *machine)
 
 static bool is_worth_waiting(const struct machine *machine, enum areg_error error)
 {
+    if (partitions_are_visited(machine))
+        return false;
     /* Even the reserve of the disks is used up. A candidate that gave up would leave no leader when there is room. */
     if (error == AREG_EFULL)
         return lease_action_of(machine) == LEASE_OBTAIN && may_exceed_quota(machine);

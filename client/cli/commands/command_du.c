@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/call/coordination/partition_keys.h"
 #include "client/cli/commands/object.h"
 #include "core/base/buffer.h"
 #include "core/text/escape.h"
@@ -57,12 +58,13 @@ static void end_group(struct summer *summer)
     summer->group = (struct sum){0};
 }
 
-/* A zero byte begins the suffix of a log's part. The part's bytes count for its log, but it is no key of its own. */
+/* A zero byte begins the suffix of a log's part. Such a part, or a partition, adds its bytes, but no key. */
 static bool add(struct summer *summer, struct slice key, uint64_t bytes)
 {
     const char *rest = (const char *)key.at + summer->prefix_bytes;
     const char *zero = memchr(rest, 0, key.bytes - summer->prefix_bytes);
     const size_t rest_bytes = zero ? (size_t)(zero - rest) : key.bytes - summer->prefix_bytes;
+    const bool is_own_key = !zero && partition_of_key(key).count == 0;
     const size_t delimiter_bytes = strlen(summer->delimiter);
     const char *end = delimiter_bytes > 0 ? memmem(rest, rest_bytes, summer->delimiter, delimiter_bytes) : NULL;
     const size_t name_bytes = end ? (size_t)(end - (const char *)key.at) + delimiter_bytes : 0;
@@ -72,8 +74,8 @@ static bool add(struct summer *summer, struct slice key, uint64_t bytes)
         memcpy(summer->name, key.at, name_bytes);
     }
     struct sum *own = end ? &summer->group : &summer->ungrouped;
-    *own = (struct sum){own->key_count + !zero, own->bytes + bytes};
-    summer->total = (struct sum){summer->total.key_count + !zero, summer->total.bytes + bytes};
+    *own = (struct sum){own->key_count + is_own_key, own->bytes + bytes};
+    summer->total = (struct sum){summer->total.key_count + is_own_key, summer->total.bytes + bytes};
     return !ferror(stdout);
 }
 

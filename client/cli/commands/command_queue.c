@@ -41,7 +41,7 @@ static enum exit_code finish(const struct call *call, struct areg_client *client
 
 /* ---------------------------------------------------------------- push */
 
-static enum exit_code push(const struct call *call, struct areg_value *value, uint32_t delay_ms, bool is_long)
+static enum exit_code push(const struct call *call, struct areg_value *value, const struct areg_push_options *options)
 {
     enum exit_code code;
     struct areg_client *client;
@@ -49,11 +49,8 @@ static enum exit_code push(const struct call *call, struct areg_value *value, ui
         return code;
     const char *key = call->words[0];
     uint64_t id = 0;
-    const void *data = areg_value_data(value);
-    const size_t data_bytes = areg_value_bytes(value);
     const enum areg_error error =
-        is_long ? areg_queue_push_long(client, key, strlen(key), data, data_bytes, NULL, &id)
-                : areg_queue_push_after(client, key, strlen(key), data, data_bytes, delay_ms, NULL, &id);
+        areg_queue_push_with(client, key, strlen(key), areg_value_data(value), areg_value_bytes(value), options, &id);
     if (!error && !call->flags.json)
         printf("%" PRIu64 "\n", id);
     return finish(call, client, error, id);
@@ -62,11 +59,17 @@ static enum exit_code push(const struct call *call, struct areg_value *value, ui
 static enum exit_code run_push(struct call *call)
 {
     uint64_t delay_ms = 0;
+    uint64_t partition_count = 0;
+    const char *order_key = NULL;
     bool is_long = false;
     const struct flag flags[] = {
         {"delay", 0, FLAG_TIME, &delay_ms, "TIME", "keep the job from workers for TIME, such as 30s (default: 0)", 0,
          AREG_FOREVER - 1},
         {"long", 0, FLAG_SWITCH, &is_long, NULL, "make QUEUE long: its backlog may then exceed 1 MiB", 0, 0},
+        {"partitions", 0, FLAG_COUNT, &partition_count, "N", "create QUEUE with 2, 4, 8, 16, 32 or 64 partitions", 2,
+         AREG_PARTITION_COUNT_MAX},
+        {"order-key", 0, FLAG_TEXT, &order_key, "TEXT",
+         "keep the jobs with this TEXT in one partition, and so in order", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
@@ -77,7 +80,12 @@ static enum exit_code run_push(struct call *call)
     struct areg_value *value = NULL;
     const enum areg_error error =
         content_read_within(call->word_count > 1 ? call->words[1] : "-", AREG_JOB_BYTES_MAX, &value, why);
-    code = error ? call_fail_error(call, error, "%s", why) : push(call, value, (uint32_t)delay_ms, is_long);
+    const struct areg_push_options options = {.delay_ms = (uint32_t)delay_ms,
+                                              .flags = is_long ? AREG_PUSH_LONG : 0,
+                                              .partition_count = (uint32_t)partition_count,
+                                              .order_key = order_key,
+                                              .order_key_bytes = order_key ? strlen(order_key) : 0};
+    code = error ? call_fail_error(call, error, "%s", why) : push(call, value, &options);
     areg_value_free(value);
     return code;
 }
@@ -88,9 +96,12 @@ static const struct command command_queue_push = {
     .summary = "add a job and print its id",
     .text = "Add a job with DATA, the content of FILE, or stdin (with -, or without DATA) to the back of QUEUE, and\n"
             "print the job's id. A job has up to 64 KiB.\n\n"
-            "A long queue stays long until it is deleted. Clients before release 0.2.0 refuse it.",
+            "A long queue stays long until it is deleted. Clients before release 0.2.0 refuse it.\n\n"
+            "A queue with partitions is long, and takes many writers at once, but keeps the order only within each\n"
+            "partition. Only the first push can choose their number. Clients before release 0.4.0 refuse it.",
     .examples = "  areg queue push thumbnails cat.jpg\n"
-                "  areg queue push reminders @mail.json --delay 90s\n",
+                "  areg queue push reminders @mail.json --delay 90s\n"
+                "  areg queue push invoices order/7 --partitions 16 --order-key anna\n",
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = 2,
@@ -171,12 +182,66 @@ static const struct command command_queue_ls = {
     .summary = "list the jobs",
     .text = "Print the jobs of QUEUE in their order, one on each line: id, state (waiting, taken, delayed or dead),\n"
             "attempts, the milliseconds until the lease or the delay ends (or -), and data, separated by tabs.\n"
-            "Backslashes and bytes that are not printable text appear as \\xNN.",
+            "Backslashes and bytes that are not printable text appear as \\xNN. Partitions are listed one after the\n"
+            "other; the last two digits of an id are the job's partition.",
     .examples = "  areg queue ls thumbnails\n"
                 "  areg queue ls thumbnails --dead | cut -f 1 | xargs -r -n 1 areg queue retry thumbnails\n",
     .word_count_min = 1,
     .word_count_max = 1,
     .run = run_ls,
+};
+
+/* ---------------------------------------------------------------- status */
+
+static void print_status(const struct call *call, const struct areg_call *counts)
+{
+    if (!call->flags.json) {
+        printf("partitions\t%" PRIu64 "\nwaiting\t%" PRIu64 "\ntaken\t%" PRIu64 "\n", counts->partition_count,
+               counts->waiting_count, counts->taken_count);
+        return;
+    }
+    struct json_writer json = json_begin_document(stdout);
+    json_text(&json, "queue", call->words[0]);
+    json_uint(&json, "partitions", counts->partition_count);
+    json_uint(&json, "waiting", counts->waiting_count);
+    json_uint(&json, "taken", counts->taken_count);
+    json_end_document(&json);
+}
+
+/* Unlike areg_queue_count(), a call tells the number of partitions. */
+static enum exit_code run_status(struct call *call)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+        return code;
+    const struct areg_call_request request = {
+        .kind = AREG_CALL_QUEUE_COUNT, .key = call->words[0], .key_bytes = strlen(call->words[0])};
+    struct areg_call *counts;
+    enum areg_error error = areg_call_begin(client, &request, &counts);
+    error = error ? error : areg_call_wait(client, counts, AREG_FOREVER);
+    if (error)
+        code = cli_fail(call, client, error);
+    else if (counts->error)
+        code = cli_fail_why(call, counts->error, counts->detail);
+    else
+        print_status(call, counts);
+    areg_call_free(counts);
+    cli_close(call, client);
+    return code;
+}
+
+static const struct command command_queue_status = {
+    .name = "status",
+    .synopsis = "status [FLAG...] QUEUE",
+    .summary = "count the partitions and the jobs",
+    .text =
+        "Print the number of partitions of QUEUE (0: it has none), of its waiting jobs, and of those that are taken\n"
+        "or delayed. Dead jobs are in neither count.",
+    .examples = "  areg queue status thumbnails\n",
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_status,
 };
 
 /* ---------------------------------------------------------------- retry and drop */
@@ -263,8 +328,13 @@ static const struct command command_queue_del = {
 
 static enum exit_code run_queue(struct call *call)
 {
-    static const struct command *const commands[] = {&command_queue_push, &command_queue_ls,  &command_queue_retry,
-                                                     &command_queue_drop, &command_queue_del, NULL};
+    static const struct command *const commands[] = {&command_queue_push,
+                                                     &command_queue_ls,
+                                                     &command_queue_status,
+                                                     &command_queue_retry,
+                                                     &command_queue_drop,
+                                                     &command_queue_del,
+                                                     NULL};
     static const struct program group = {
         .name = "areg queue",
         .help_begin = "usage: areg queue COMMAND [FLAG...] QUEUE [WORD]\n\n"

@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/call/coordination/partition_keys.h"
 #include "client/cli/commands/content.h"
 #include "core/base/buffer.h"
 #include "core/base/time_units.h"
@@ -25,7 +26,7 @@ struct step {
     struct areg_tag tag;      /* of the condition, or of the result */
     struct areg_value *value; /* to put or push, or that was read */
     uint64_t time_ms;         /* the TTL of a put, or the delay of a push */
-    bool makes_long;
+    struct areg_push_options push;
 };
 
 struct plan {
@@ -61,23 +62,56 @@ static bool skip_word(const struct call *call, unsigned *at, const char *word)
     return is_there;
 }
 
-/* The words after the value of a put or a push. */
-static enum exit_code parse_options(const struct call *call, struct step *step, unsigned *at)
+/* False: the next word is not "ttl" after a put, or "delay" after a push. */
+static bool parse_time(const struct call *call, struct step *step, unsigned *at, enum exit_code *code)
 {
     const bool is_push = step->verb == VERB_PUSH;
     const char *name = is_push ? "delay" : "ttl";
-    step->makes_long = is_push && skip_word(call, at, "long");
-    if (!skip_word(call, at, name))
-        return EXIT_CODE_OK;
     uint64_t time_ns = 0;
+    if (!skip_word(call, at, name))
+        return false;
     if (*at == call->word_count || units_parse_duration(call->words[(*at)++], &time_ns) || (time_ns == 0 && !is_push))
-        return call_fail_usage(call, "%s takes a time%s with one of the units ms, s, m, h and d, like 30s", name,
-                               is_push ? "" : " above 0");
+        *code = call_fail_usage(call, "%s takes a time%s with one of the units ms, s, m, h and d, like 30s", name,
+                                is_push ? "" : " above 0");
     step->time_ms = time_ns / MS + (time_ns % MS > 0);
-    step->makes_long |= is_push && skip_word(call, at, "long");
-    if (is_push && step->time_ms >= AREG_FOREVER)
-        return call_fail_usage(call, "a job can be delayed by up to 49 days");
-    return EXIT_CODE_OK;
+    return true;
+}
+
+/* False: the next word is no option of a push. */
+static bool parse_push_option(const struct call *call, struct step *step, unsigned *at, enum exit_code *code)
+{
+    uint64_t count = 0;
+    if (skip_word(call, at, "long")) {
+        step->push.flags = AREG_PUSH_LONG;
+    } else if (skip_word(call, at, "partitions")) {
+        if (*at == call->word_count || units_parse_count(call->words[(*at)++], &count) ||
+            !partition_count_is_valid(count))
+            *code = call_fail_usage(call, "partitions takes one of the numbers 2, 4, 8, 16, 32 and 64");
+        step->push.partition_count = (uint32_t)count;
+    } else if (skip_word(call, at, "order-key")) {
+        if (*at == call->word_count)
+            *code = call_fail_usage(call, "order-key takes a text");
+        step->push.order_key = *code ? "" : call->words[(*at)++];
+        step->push.order_key_bytes = strlen(step->push.order_key);
+    } else {
+        return parse_time(call, step, at, code);
+    }
+    return true;
+}
+
+/* The words after the value of a put or a push. */
+static enum exit_code parse_options(const struct call *call, struct step *step, unsigned *at)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    if (step->verb == VERB_PUT) {
+        parse_time(call, step, at, &code);
+        return code;
+    }
+    while (!code && parse_push_option(call, step, at, &code))
+        continue;
+    step->push.delay_ms = (uint32_t)step->time_ms;
+    return !code && step->time_ms >= AREG_FOREVER ? call_fail_usage(call, "a job can be delayed by up to 49 days")
+                                                  : code;
 }
 
 static enum exit_code parse_value(const struct call *call, struct plan *plan, struct step *step, unsigned *at)
@@ -132,8 +166,8 @@ static enum areg_error apply(struct areg_txn *txn, struct step *step)
         return areg_txn_put(txn, step->key, key_bytes, areg_value_data(step->value), areg_value_bytes(step->value),
                             step->time_ms);
     if (step->verb == VERB_PUSH)
-        return areg_txn_push(txn, step->key, key_bytes, areg_value_data(step->value), areg_value_bytes(step->value),
-                             (uint32_t)step->time_ms, step->makes_long ? AREG_PUSH_LONG : 0);
+        return areg_txn_push_with(txn, step->key, key_bytes, areg_value_data(step->value),
+                                  areg_value_bytes(step->value), &step->push);
     areg_value_free(step->value);
     const enum areg_error error = areg_txn_get(txn, step->key, key_bytes, &step->value, &step->tag);
     return error == AREG_ENOTFOUND ? AREG_OK : error;
@@ -227,7 +261,10 @@ static void take_new_tags(const struct plan *plan, const struct areg_call *resul
         const struct areg_key *key = &result->keys[i];
         bool is_written = false;
         for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
-            if (!slice_equal(slice_borrow(key->key, key->key_bytes), slice_borrow(step->key, strlen(step->key))))
+            const struct slice written = slice_borrow(key->key, key->key_bytes);
+            const struct slice own = slice_borrow(step->key, strlen(step->key));
+            if (!slice_equal(written, own) &&
+                !(step->verb == VERB_PUSH && slice_equal(partition_queue_key(written), own)))
                 continue;
             is_written |= step->verb >= VERB_PUT;
             step->tag = is_written ? key->tag : step->tag;
@@ -335,7 +372,7 @@ const struct command command_txn = {
             "  get KEY                   print KEY, a tab and the value; nothing if it has none\n"
             "  put KEY VALUE [ttl TIME]  write VALUE, @FILE or stdin (-); print KEY, a tab and the tag\n"
             "  del KEY                   delete the value; print the same\n"
-            "  push KEY VALUE [long] [delay TIME]\n"
+            "  push KEY VALUE [long] [delay TIME] [partitions N] [order-key TEXT]\n"
             "                            add a job to the queue KEY; print KEY, a tab and the queue's tag\n\n"
             "Exit code 5: a condition has failed, and nothing was written. Exit code 6: the outcome is unknown.\n"
             "With --request, the command is then safe to repeat; such a command takes no get.\n\n"

@@ -136,7 +136,8 @@ class Coordination(unittest.TestCase):
     def test_the_shell_example_of_the_queue_works(self) -> None:
         script = 'PATH="$0:$PATH"\n' + examples("use/coordination.md", "sh")
         result = harness.must(harness.run(["sh", "-ec", script, harness.BIN_DIR], self.cluster.seeds))
-        self.assertRegex(result.stdout, rb"^\d+\tdelayed\t0\t\d+\tremind ann\n$")
+        partitions = rb"\d+\n\d+\npartitions\t16\nwaiting\t2\ntaken\t0\n"
+        self.assertRegex(result.stdout, rb"^\d+\tdelayed\t0\t\d+\tremind ann\n" + partitions + b"$")
 
     def test_the_example_of_calls_that_do_not_block_works(self) -> None:
         source = self.cluster.dir / "calls.c"

@@ -227,7 +227,7 @@ class Files(WithClient):
 
     def test_the_mirrors_of_the_structs_have_their_sizes(self):
         names = {"CRequest": "call_request", "CCall": "call", "CPart": "part", "CObjectInfo": "object_info",
-                 "CObjectOptions": "object_options", "CObjectQuery": "object_query"}
+                 "CObjectOptions": "object_options", "CObjectQuery": "object_query", "CPushOptions": "push_options"}
         claims = [f'_Static_assert(sizeof(struct areg_{name}) == {ctypes.sizeof(getattr(areg._library, mirror))}, "");'
                   for mirror, name in names.items()]
         command = ["cc", "-fsyntax-only", "-include", SOURCE_DIR / "include/areg.h", "-xc", "-"]

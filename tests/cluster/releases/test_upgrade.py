@@ -132,6 +132,26 @@ class Upgrade(WithMap, unittest.TestCase):
             for place in [], ["--file", exported]:
                 self.assertEqual(must(new.reconfig("allow", "list", *place)).stdout.count(b"no holds"), 2)
 
+    def test_old_hosts_store_a_queue_with_partitions_and_old_clients_get_an_error_from_it(self):
+        with self.old_cluster(3, "repl:3", "upgrade-partitions", transactional=True, sync="none") as cluster:
+            old, new = (cluster.with_programs(bin_dir) for bin_dir in (self.old, harness.BIN_DIR))
+            for number in range(4):
+                must(new.areg("queue", "push", "jobs", "-", "--partitions", 2, stdin=b"%5000d" % number))
+            before = must(new.areg("queue", "ls", "jobs")).stdout
+            calls = [f"client.queue('jobs').{call}" for call in ("take()", "take(wait=60)", "counts()", "jobs()")]
+            calls += ["client.queue('jobs').push(b'')", "client.queue('jobs').delete()"]
+            calls += ["client.transact(lambda txn: txn.push('jobs', b''))"]
+            self.assertEqual(self.old_python(cluster, *calls), ["InvalidArgument"] * len(calls))
+            self.assertNotEqual(old.areg("log", "del", "jobs").returncode, 0)
+            self.assertEqual(must(new.areg("queue", "ls", "jobs")).stdout, before)
+
+            # An old program on the new library has the old struct of a request, and finds the partitions.
+            count = self.old_python(cluster, "tuple(client.queue('jobs').counts())", library=harness.BIN_DIR)
+            self.assertEqual(count, ["(4, 0)"])
+            must(old.areg("export", "-o", cluster.dir / "old.areg"))
+            must(new.areg("import", cluster.dir / "old.areg", "--prefix", "jobs", "--to", "copy"))
+            self.assertEqual(must(new.areg("queue", "ls", "copy")).stdout, before)
+
     def test_a_plan_without_a_map_also_says_that_ec_shuts_old_clients_out(self):
         with harness.Cluster(3, "repl:3", "upgrade-plan", sync="none") as cluster:
             self.assertIn(b"before release 0.3.0", must(cluster.reconfig("plan", "recode", "ec:2+1")).stdout)

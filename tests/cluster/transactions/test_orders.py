@@ -28,7 +28,8 @@ for number in itertools.count():
     order = b"order/%s.%d" % (sys.argv[2].encode(), number)
     def place(txn):
         txn[order] = b"1 apple"
-        txn.push("mail", order.ljust(5000 if number % 10 == 0 else 100), long=True)
+        job = order.ljust(5000 if number % 10 == 0 else 100)
+        txn.push("mail", job, long=True, partitions=int(sys.argv[3]) or None)
     try:
         client.transact(place, request=b"request/" + order if number % 2 else None)
         os.write(1, b"committed %s\\n" % order)
@@ -248,8 +249,10 @@ class Pushes(unittest.TestCase):
 
 
 class Kills(unittest.TestCase):
+    partition_count = 0
+
     def start(self, code: str, output: str) -> "subprocess.Popen[bytes]":
-        command = [sys.executable, "-Bc", code, self.cluster.seeds, str(next(self.numbers))]
+        command = [sys.executable, "-Bc", code, self.cluster.seeds, str(next(self.numbers)), str(self.partition_count)]
         variables = harness.environment() | dict(variable.split("=", 1) for variable in PYTHON_VARIABLES)
         with open(self.cluster.dir / output, "ab") as file:
             process = subprocess.Popen(command, stdout=file, env=variables, preexec_fn=harness._end_with_parent)
@@ -300,6 +303,10 @@ class Kills(unittest.TestCase):
         outcomes, stored = self.lines("outcomes"), set(orders)
         self.assertEqual([line for line in outcomes if (line[1] in stored) != (line[0] == b"committed")], [])
         print(f"{len(orders)} orders; the worker took {len(self.lines('jobs'))} jobs")
+
+
+class KillsWithPartitions(Kills):
+    partition_count = 16
 
 
 if __name__ == "__main__":

@@ -68,7 +68,9 @@ static unsigned count_successes_of_copies(uint64_t lead_ns)
     for (uint32_t i = 0; i < 2; i++) {
         assert_int_equal(transaction_create(NULL, (struct slice){0}, &txns[i]), AREG_OK);
         for (size_t bytes = 0; bytes < AREG_QUEUE_BYTES_MAX / 2; bytes += sizeof job)
-            assert_int_equal(transaction_push(txns[i], "mail", 4, job, sizeof job, 0, 0), AREG_OK);
+            assert_int_equal(transaction_push(txns[i], slice_borrow("mail", 4), slice_borrow(job, sizeof job),
+                                              &(struct areg_push_options){0}),
+                             AREG_OK);
         txns[i]->state->locks_smallest_first = true; /* The queue is locked before the request key. */
         struct areg_call_request commit = {
             .kind = AREG_CALL_TXN_COMMIT, .key = "request", .timeout_ms = 5000, .txn = txns[i]};

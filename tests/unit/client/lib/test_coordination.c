@@ -203,6 +203,48 @@ static void a_full_queue_refuses_jobs_and_can_be_emptied(void **state)
     assert_ok(areg_queue_push(client, "k", 1, "", 0, NULL, NULL));
 }
 
+static uint64_t count_partitions(void)
+{
+    struct areg_call *call;
+    const struct areg_call_request count = {.kind = AREG_CALL_QUEUE_COUNT, .key = "k", .key_bytes = 1};
+    assert_ok(areg_call_begin(client, &count, &call));
+    assert_ok(areg_call_wait(client, call, AREG_FOREVER));
+    const uint64_t partition_count = call->partition_count;
+    areg_call_free(call);
+    return partition_count;
+}
+
+static void a_request_without_its_size_ends_before_the_partitions(void **state)
+{
+    (void)state;
+    struct areg_call_request push = {.kind = AREG_CALL_QUEUE_PUSH, .key = "k", .key_bytes = 1, .partition_count = 4};
+    for (uint64_t expected = 0; expected <= 4; expected += 4, push.struct_bytes = sizeof push) {
+        struct areg_call *call;
+        assert_ok(areg_call_begin(client, &push, &call));
+        assert_ok(areg_call_wait(client, call, AREG_FOREVER));
+        areg_call_free(call);
+        assert_int_equal(count_partitions(), expected);
+        assert_ok(areg_queue_delete(client, "k", 1, NULL));
+    }
+}
+
+static void a_push_refuses_options_that_it_cannot_follow(void **state)
+{
+    (void)state;
+    const struct areg_push_options bad[] = {{.flags = 2}, {.partition_count = 6}, {.order_key_bytes = 1}};
+    const struct {
+        struct areg_push_options known;
+        uint64_t later;
+    } longer = {{.struct_bytes = sizeof longer}, 1};
+    uint64_t id = 1;
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+        assert_int_equal(areg_queue_push_with(client, "k", 1, "", 0, &bad[i], NULL), AREG_EINVAL);
+    assert_int_equal(areg_queue_push_with(client, "k", 1, "", 0, &longer.known, &id), AREG_EINVAL);
+    assert_int_equal(id, 0);
+    assert_ok(areg_queue_push_with(client, "k", 1, "", 0, NULL, &id));
+    assert_ok(areg_queue_finish(client, "k", 1, take(id, 1), NULL));
+}
+
 static void append_elsewhere(const struct areg_result *result, void *other)
 {
     (void)result;
@@ -316,6 +358,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_read_raises_the_fence_and_keeps_the_value, start, stop),
         cmocka_unit_test_setup_teardown(only_the_last_worker_of_a_job_can_finish_it, start, stop),
         cmocka_unit_test_setup_teardown(a_full_queue_refuses_jobs_and_can_be_emptied, start, stop),
+        cmocka_unit_test_setup_teardown(a_request_without_its_size_ends_before_the_partitions, start, stop),
+        cmocka_unit_test_setup_teardown(a_push_refuses_options_that_it_cannot_follow, start, stop),
         cmocka_unit_test_setup_teardown(a_reader_waits_for_the_next_record, start, stop),
         cmocka_unit_test_setup_teardown(invalid_appends_are_refused, start, stop),
         cmocka_unit_test_setup_teardown(foreign_content_is_refused_and_kept, start, stop),

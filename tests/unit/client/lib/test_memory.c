@@ -376,6 +376,56 @@ static void a_call_that_reports_no_memory_has_no_effect(void **state)
     areg_close(model);
 }
 
+static enum areg_error push_two(struct areg_txn *txn, void *key)
+{
+    const struct areg_push_options options = {.partition_count = 2};
+    const enum areg_error error = areg_txn_push_with(txn, key, strlen(key), "a", 1, &options);
+    return error ? error : areg_txn_push_with(txn, key, strlen(key), "b", 1, &options);
+}
+
+/* On a new handle, which has no hint. Returns whether the call reached its `nth` allocation. */
+static bool fail_with_partitions(struct areg_client *model, enum areg_call_kind kind, unsigned nth)
+{
+    char key[32];
+    struct areg_call_request request = {.struct_bytes = sizeof request, .key = key, .partition_count = 2};
+    request.key_bytes = (size_t)snprintf(key, sizeof key, "%d-%u.", kind, nth);
+    const bool pushes = kind == AREG_CALL_QUEUE_PUSH || kind == AREG_CALL_TRANSACT;
+    request.kind = AREG_CALL_QUEUE_PUSH;
+    if (!pushes)
+        assert_int_equal(run_call(model, &request), AREG_OK);
+    request.kind = kind;
+    struct areg_client *client;
+    assert_int_equal(areg_clone(&client, model), AREG_OK);
+    fail_allocation(nth);
+    const enum areg_error error =
+        kind == AREG_CALL_TRANSACT ? areg_transact(client, NULL, push_two, key, NULL) : run_call(client, &request);
+    const bool has_failed_now = failure_came();
+    areg_close(client);
+    if (error && (!has_failed_now || (error != AREG_ENOMEM && error != AREG_EMAYBE)))
+        fail_msg("kind %d, allocation %u: %s", kind, nth, areg_error_name(error));
+    uint64_t waiting_count = 0;
+    const enum areg_error counted = areg_queue_count(model, key, request.key_bytes, NULL, &waiting_count, NULL);
+    const uint64_t after_count =
+        kind == AREG_CALL_TRANSACT ? 2 : kind != AREG_CALL_QUEUE_TAKE && kind != AREG_CALL_QUEUE_DELETE;
+    assert_true(error == AREG_EMAYBE || (!counted && waiting_count == (error ? !pushes : after_count)));
+    return has_failed_now;
+}
+
+static void a_call_on_partitions_that_reports_no_memory_changes_no_job(void **state)
+{
+    static const enum areg_call_kind kinds[] = {AREG_CALL_QUEUE_PUSH, AREG_CALL_QUEUE_TAKE,   AREG_CALL_QUEUE_COUNT,
+                                                AREG_CALL_QUEUE_LIST, AREG_CALL_QUEUE_DELETE, AREG_CALL_TRANSACT};
+    struct areg_client *model;
+    *state = local_hosts_start_transactional("repl:3", 2);
+    assert_int_equal(areg_open(&model, local_hosts_seeds(*state), NULL), AREG_OK);
+    spares_engine = true;
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        for (unsigned nth = 1; fail_with_partitions(model, kinds[i], nth); nth++)
+            assert_true(nth < ALLOCATION_COUNT_MAX);
+    spares_engine = false;
+    areg_close(model);
+}
+
 /* Three calls at once, after three that give a long queue its backlog. */
 static bool fail_a_combined_write(struct areg_client *model, enum areg_call_kind kind, unsigned nth)
 {
@@ -543,6 +593,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
         cmocka_unit_test_teardown(a_call_that_reports_no_memory_has_no_effect, tear_down),
+        cmocka_unit_test_teardown(a_call_on_partitions_that_reports_no_memory_changes_no_job, tear_down),
         cmocka_unit_test_teardown(a_combined_write_without_memory_has_the_calls_that_succeed, tear_down),
         cmocka_unit_test_teardown(a_transaction_that_reports_no_memory_has_no_effect, tear_down),
     };
