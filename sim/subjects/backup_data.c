@@ -153,8 +153,16 @@ static struct areg_call_request draw_request(struct site *site, struct site_work
         return acquire;
     if (dice < 17)
         return (struct areg_call_request){.kind = AREG_CALL_QUEUE_TAKE, .key = SITE_QUEUE, .lease_ms = 30 * LEASE_MS};
-    return (struct areg_call_request){
-        .kind = AREG_CALL_QUEUE_PUSH_LONG, .key = SITE_QUEUE, .data = worker->data, .data_bytes = RECORD_BYTES_MAX / 2};
+    return (struct areg_call_request){.kind = AREG_CALL_QUEUE_PUSH_LONG,
+                                      .key = SITE_QUEUE,
+                                      .data = worker->data,
+                                      .data_bytes = RECORD_BYTES_MAX / 2,
+                                      .partition_count = site_partition_count(site)};
+}
+
+uint32_t site_partition_count(const struct site *site)
+{
+    return site->sim->options.seed % 3 == 0 ? 2 : 0;
 }
 
 static void write_more(struct site *site, struct site_worker *worker)

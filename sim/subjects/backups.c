@@ -32,7 +32,7 @@ struct pool_image {
     bool is_written[SITE_KEY_COUNT]; /* by this file */
     bool is_lost[SITE_KEY_COUNT];    /* this file could not read it, so the value is that of the earlier ones */
     bool has_lock;
-    bool has_queue;
+    unsigned queue_keys;     /* one bit for the queue's own key, and one for each partition */
     struct site_marks marks; /* without the token */
 };
 
@@ -110,7 +110,9 @@ static void take_record(const struct site *site, struct reader *reader, struct c
     struct log_part head = {0};
     take_value(site, &site->pools[index], record, image);
     image->has_lock |= is_text(record->key, SITE_LOCK);
-    image->has_queue |= is_text(record->key, SITE_QUEUE);
+    const struct partition partition = partition_of_key(record->key);
+    if (is_text(partition_queue_key(record->key), SITE_QUEUE))
+        image->queue_keys |= partition.count > 0 ? 2U << partition.index : 1U;
     if (is_text(record->key, site->log_name) &&
         part_decode(reader->backup, record->key, &record->value, 1, &head) == PART_DECODED)
         image->marks.log_last = log_part_last(&head);
@@ -200,7 +202,7 @@ static void note_complaint(struct operator_state *state, const struct areg_probl
 {
     const struct slice key = slice_borrow(problem->key, problem->key_bytes);
     const bool is_log = is_text(key, state->site->log_name);
-    if (!is_log && !is_text(key, SITE_QUEUE))
+    if (!is_log && !is_text(partition_queue_key(key), SITE_QUEUE))
         return;
     const unsigned index = index_of_pool(state->site, state->running->pool.name);
     struct complaints *complaints = is_log ? &state->logs[index] : &state->queues[index];
@@ -544,7 +546,8 @@ static void expect_losses(struct operator_state *state, bool is_overwritten)
         const struct complaints queue = state->queues[i];
         struct site_pool *pool = &state->site->pools[i];
         expect_log(pool, image->marks.log_last, state->logs[i], !is_overwritten);
-        pool->may_queue_fail = queue.has_holes || queue.is_forked || !image->has_queue;
+        const bool has_queue = image->queue_keys == (2U << site_partition_count(state->site)) - 1;
+        pool->may_queue_fail = queue.has_holes || queue.is_forked || !has_queue;
         pool->marks.pushed_count =
             is_overwritten && !queue.is_refused && !queue.is_forked ? image->marks.pushed_count : 0;
         pool->marks.token = is_overwritten && image->has_lock ? pool->marks.token : 0;

@@ -189,6 +189,8 @@ void site_rest(struct site *site);
 void site_end_rest(struct site *site);
 /** End all faults. The process of the operator must be closed. */
 void site_heal(struct site *site);
+/** Of the queue; 0: it has none. */
+uint32_t site_partition_count(const struct site *site);
 /** Without faults: read all data, and check B2 to B4. */
 void site_check(struct site *site);
 /** The same without logs, queues and locks. */
