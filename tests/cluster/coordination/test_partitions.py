@@ -187,6 +187,19 @@ class Calls(Case):
         queue.push(b"new", order_key="k")
         self.assertEqual(drain(queue), [b"old", b"new"])
 
+    def test_a_lost_job_stops_only_its_partition_until_it_is_dropped(self) -> None:
+        jobs = numbered(3, LARGE)
+        stopped = partitions_of(self.queue.push(job, order_key="k") for job in jobs[:2]).pop()
+        del self.client[self.prefix.encode() + next(key for key in self.keys() if b"record." in key)]
+        self.queue.push(jobs[2], order_key="k")
+        self.assertEqual(self.queue.take().data, jobs[0])
+        for key in "abcdefgh":
+            if self.queue.push(key.encode(), order_key=key) % 100 != stopped:
+                self.assertEqual(self.queue.take().data, key.encode())
+        self.assertRaisesRegex(areg.Corrupt, f"partition {stopped}: .* areg queue drop", self.queue.take)
+        self.queue.drop(0)
+        self.assertEqual(self.queue.take().data, jobs[2])
+
     def test_a_full_partition_passes_a_random_job_on_and_refuses_one_with_its_key(self) -> None:
         queue, job = self.client.queue(self.name, partitions=2), bytes(65000)
         for _ in range(16):

@@ -136,6 +136,33 @@ static void a_slow_delete_removes_all_of_the_next_queue_or_nothing(void **state)
     }
 }
 
+/* The next queue has the mark of a delete that was interrupted. */
+static void a_slow_delete_removes_a_later_root_only_after_its_partitions(void **state)
+{
+    (void)state;
+    const struct areg_call_request delete = {.kind = AREG_CALL_QUEUE_DELETE};
+    struct slice root = stored_root_encode((struct stored_root){.partition_count = 2, .is_deleting = true});
+    const struct areg_call_request refill[] = {delete,
+                                               {.kind = AREG_CALL_QUEUE_PUSH, .partition_count = 2},
+                                               {.kind = AREG_CALL_PUT, .data = root.at, .data_bytes = root.bytes}};
+    for (unsigned round_count = 0; round_count < 14; round_count++) {
+        struct calm calm;
+        struct seen deleted;
+        init(&calm, 2);
+        begin(&calm, 0, delete, &deleted);
+        calm_idle(&calm, (uint64_t)round_count * ROUND_NS + ROUND_NS / 2);
+        hold_client(&calm);
+        for (size_t i = 0; i < sizeof refill / sizeof refill[0]; i++)
+            assert_int_equal(run(&calm, refill[i]).error, AREG_OK);
+        calm_release(&calm);
+        await(&calm, &deleted);
+        assert_int_equal(run(&calm, (struct areg_call_request){.kind = AREG_CALL_LIST}).partition_key_count,
+                         run(&calm, (struct areg_call_request){.kind = AREG_CALL_GET}).error == AREG_OK);
+        sim_destroy(calm.sim);
+    }
+    slice_unref(&root);
+}
+
 /* ---------------------------------------------------------------- waiting */
 
 static void a_waiting_take_gets_a_new_job_within_64_ms(void **state)
@@ -214,6 +241,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_push_beside_a_delete_leaves_no_partition_without_a_root),
         cmocka_unit_test(a_slow_delete_removes_all_of_the_next_queue_or_nothing),
+        cmocka_unit_test(a_slow_delete_removes_a_later_root_only_after_its_partitions),
         cmocka_unit_test(a_waiting_take_gets_a_new_job_within_64_ms),
         cmocka_unit_test(a_commit_passes_a_partition_that_does_not_answer),
         cmocka_unit_test(partitions_keep_the_promises_of_queues_and_orders_under_faults),
