@@ -302,7 +302,7 @@ static bool try_export(struct operator_state *state, unsigned try_count)
     struct memory_source earlier = memory_source_of(bytes_of(last));
     struct memory_source salvage = memory_source_of(draw_salvage(sim, last));
     struct memory_sink output = memory_sink_create();
-    struct site_marks before[SITE_POOL_COUNT_MAX];
+    struct site_marks before[SITE_POOL_COUNT_MAX] = {0};
     const uint64_t begin_ns = sim->now_ns;
     for (unsigned i = 0; i < site->pool_count; i++)
         before[i] = site->pools[i].marks;

@@ -250,6 +250,7 @@ static void enter(struct machine *machine)
     const enum areg_call_kind kind = kind_of(machine);
     const uint32_t count = machine->queue.partitions->known.count;
     const uint64_t id = machine->request.id;
+    CHECK(count > 0);
     if (is_random_push(machine))
         partitions_visit_any(machine);
     else if (kind == AREG_CALL_QUEUE_PUSH)
