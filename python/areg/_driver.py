@@ -105,14 +105,15 @@ class Driver:
                 self._answer(call)
                 self.wait(call, call.proceed)
             result: T = call.finish()
+            return cast(T, self._run(result)) if isinstance(result, Call) else result
         except BaseException as error:
             if call.is_interrupted():
                 call.abandon()
                 self._cancel(call)
-            if isinstance(error, MaybeApplied) and not self._handle.at:  # Else it would read like an outage.
-                error.args = (f"the client was closed during the call; {error}",)
+            closed = "the client was closed during the call; "  # Else it would read like an outage.
+            if isinstance(error, MaybeApplied) and not self._handle.at:
+                error.args = (closed + str(error).removeprefix(closed),)
             raise
-        return cast(T, self._run(result)) if isinstance(result, Call) else result
 
     def _answer(self, call: Call[Any]) -> None:
         try:
