@@ -12,6 +12,8 @@ handoff-quick visits every state of the model handoff without forced trims.
 
 MODEL    BUG
 decided  put-below-claim, cas-open-parent
+direct   direct-over-newer, direct-below-bound, direct-granted-early, direct-hands-off, direct-on-any-base,
+         direct-delete
 handoff  no-handoffs, handoff-not-stored, handoffs-on-f, handoff-dropped-early, handoff-not-seen, confirmed-not-seen,
          trimmed-has-no-handoffs, handoff-after-promise, hand-back-incomplete, trimmed-passes-promise,
          larger-tag-confirms
@@ -23,10 +25,14 @@ EOT
 # `violated` is a word in the assertion that must find the bug. `bug_case` is the line of cases() to plant it in.
 violated='' bug_case=1 has_forced_trims=true has_get_data=true
 case $* in
-'') models=(decided handoff host open) ;;
-decided | handoff | host | open) models=("$1") ;;
+'') models=(decided direct handoff host open) ;;
+decided | direct | handoff | host | open) models=("$1") ;;
 handoff-quick) models=(handoff) has_forced_trims=false ;;
 put-below-claim | cas-open-parent) models=(decided) violated=decided ;;
+direct-over-newer | direct-below-bound | direct-granted-early | direct-hands-off | direct-on-any-base)
+    models=(direct) violated='\(forms_chain\|stale_is_final\)'
+    ;;
+direct-delete) models=(direct) violated='\(forms_chain\|stale_is_final\)' bug_case=3 ;;
 no-handoffs | handoff-not-stored | handoffs-on-f | handoff-dropped-early)
     models=(handoff) violated=keeps_k_fragments has_forced_trims=false has_get_data=false
     ;;
@@ -55,6 +61,7 @@ cd "$work"
 cases() {
     case $1 in
     decided) printf '%s\n' -DBASE={INITIAL,NONE}' '-DIS_2_BLIND={false,true} ;;
+    direct) printf '%s\n' -DSTART={WHOLE,HANDED_OFF,EMPTY}' '-DDELETE={0,2,3} ;;
     handoff)
         printf '%s\n' -DIS_DECIDED={false,true}" -DHAS_FORCED_TRIMS=$has_forced_trims -DHAS_GET_DATA=$has_get_data"
         ;;
