@@ -64,6 +64,8 @@ enum message_kind {
     /* As the two for the map, with the cluster's settings (core/cluster/cluster_settings.h). */
     MESSAGE_READ_SETTINGS = 29,
     MESSAGE_WRITE_SETTINGS = 30, /* its digest is in `write_map` */
+    /* Only in decided configurations. It has a number of its own, because a host of 0.3.0 would skip a new field. */
+    MESSAGE_DIRECT_PUT = 31, /* a PUT_DATA without a claim: store it only if nothing has followed `put_data.base` */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
     MESSAGE_JOIN_LATE = 246,   /* another member serves `config`, encoded in `descriptor`, which names this host */
     MESSAGE_HAND_BACK = 247,   /* a tag is complete, and these members no longer need their handoffs */
@@ -111,7 +113,11 @@ struct get_data {
     enum want want;
     struct tag tag;        /* WANT_TAG only */
     struct voters handoff; /* WANT_TAG only: one position whose handoff is wanted; empty: the member's own fragment */
+    /* Only in decided configurations. Hosts of 0.3.0 ignore both. */
+    bool is_brief;      /* of each lineage, the version and the attributes suffice */
+    bool awaits_intent; /* while the newest entry is an intent, keep the request for up to INTENT_WAIT_MS */
 };
+enum { INTENT_WAIT_MS = 20 };
 
 /** Why handoffs are sent. This decides what a full host does with them. The numbers are those on the wire. */
 enum handoff_cause {
@@ -134,7 +140,10 @@ struct put_data {
     struct tag dead_min;   /* the claim has shown that tags from this to below the entry's never complete; zero: none */
     bool replaces_corrupt; /* if the member's record of the register is corrupt, begin a new one */
     struct put_handoffs handoffs;
+    struct tag base; /* DIRECT_PUT, which has only this and `entry`: a complete tag; zero: the register was empty */
 };
+/* A host offers direct puts only while it has room for many values of this size. */
+enum { DIRECT_VALUE_BYTES_MAX = 16 << 10 };
 
 /* A write that puts an intent reserves so many counts of `w` above its own, for its follow-up puts. */
 enum { FOLLOW_UP_COUNT = 2 };
@@ -160,7 +169,7 @@ struct key_hold {
     uint32_t age_ms;      /* GET_DATA: of that call */
     uint32_t time_ms;     /* GET_DATA: hold the key this long; WATCH: pause all its keys. 0: release them */
     bool has_others;      /* GET_DATA: the call may have holds on other keys, or at other members */
-    bool passes;          /* CLAIM: another call's hold does not deny it, */
+    bool passes;          /* CLAIM, DIRECT_PUT: another call's hold does not deny it, */
     bool waits_for_pause; /* but an export's pause does */
 };
 
@@ -325,12 +334,12 @@ struct request {
     uint32_t phase;
     uint32_t shard;
     struct config_id config;
-    struct slice key; /* GET_TAG, GET_DATA, PUT_DATA, CONFIRM, ADOPT, CLAIM; SETTLE of a register */
+    struct slice key; /* of kinds with TRAIT_KEY; SETTLE of a register */
     struct slice
         descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
-    bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
-    uint32_t due_ms;       /* CLAIM, PUT_DATA: the time until its deadline, at least 1; 0: it has none, or is past it */
-    struct key_hold hold;  /* GET_DATA, CLAIM; WATCH with `shows_versions` */
+    bool may_exceed_quota; /* GET_TAG, CLAIM, puts: the write needs only room on the disk */
+    uint32_t due_ms;       /* CLAIM, puts: the time until its deadline, at least 1; 0: it has none, or is past it */
+    struct key_hold hold;  /* GET_DATA, CLAIM, DIRECT_PUT; WATCH with `shows_versions` */
     /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. */
     bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
     uint64_t map_serial; /* of the sender's map; 0: it has none */
@@ -379,14 +388,14 @@ enum reply_status {
     REPLY_DENIED = 5,
     REPLY_INVALID = 6,     /* a request that no correct client sends */
     REPLY_VERSION = 7,     /* the host speaks the versions in `hello` only */
-    REPLY_OVERTAKEN = 8,   /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
+    REPLY_OVERTAKEN = 8,   /* puts: a larger tag is promised, or the decided configuration has a successor */
     REPLY_UNSUPPORTED = 9, /* the host's release does not know this kind of request: nothing was done */
     /* Releases before 0.2.0 drop an unknown status. So these travel as INVALID, with further fields. */
     REPLY_CORRUPT = 10, /* the host's record of the register is corrupt */
     REPLY_OLD_MAP = 11, /* JOIN, PREPARE, ACCEPT: the host has seen the later map `map_serial`; nothing was done */
     REPLY_DELETED = 12, /* the shard's pool was deleted: nothing was done */
     /* This one travels as BUSY, so that releases before 0.3.0 ask again soon. */
-    REPLY_HELD = 13, /* GET_DATA, CLAIM: it is another call's turn on the key; nothing was done */
+    REPLY_HELD = 13, /* GET_DATA, CLAIM, DIRECT_PUT: it is another call's turn on the key; nothing was done */
 };
 enum { REPLY_STATUS_MAX = REPLY_HELD };
 
@@ -501,7 +510,9 @@ struct reply {
     enum fence_state fence; /* of the host: in a HELLO, and as the cause of a BUSY or an UNKNOWN_CONFIG */
     struct link next;
     uint64_t ceiling_z;  /* LIST_KEYS, RESCUE: a crash may lift all tags to this. Clients before 0.3.0 skip it */
-    bool needs_no_flush; /* never on the wire: a CLAIM has promised nothing that a crash must leave */
+    bool needs_no_flush; /* never on the wire: the request has stored nothing that a crash must leave */
+    bool offers_direct;  /* GET_DATA, puts: the host takes a DIRECT_PUT, and has room for it */
+    bool is_brief;       /* never on the wire: the lineages of a GET_DATA are shortened when they are encoded */
     bool is_crowded;     /* PUT_DATA: handoffs take much of the host's remaining room. Clients before 0.4.0 skip it */
     uint32_t late_slot;  /* never on the wire: the slot that a JOIN_LATE has taken, or 0 */
     union {
@@ -610,6 +621,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
     case MESSAGE_READ_SETTINGS: return ROW("read-settings", READERS, NETWORK, NO_VOTE, "0.4.0", 0);
     case MESSAGE_WRITE_SETTINGS: return ROW("write-settings", ADMINS, WRITER, NO_VOTE, "0.4.0", 0);
+    case MESSAGE_DIRECT_PUT:    return ROW("direct-put", WRITERS, WRITER, JUDGED, "0.4.0", TRAIT_KEY);
     case MESSAGE_JOIN_LATE:     return ROW("join-late", NOBODY, WRITER, JUDGED, "0.4.0", TRAIT_NO_REPLY);
     case MESSAGE_HAND_BACK:     return ROW("hand-back", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_RELEASE:       return ROW("release", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
@@ -630,6 +642,12 @@ static inline struct message_row message_row(enum message_kind kind)
 static inline bool message_is_read_only(enum message_kind kind)
 {
     return message_row(kind).thread == THREAD_NETWORK;
+}
+
+/** Whether the request's body is `put_data`. */
+static inline bool message_is_put(enum message_kind kind)
+{
+    return kind == MESSAGE_PUT_DATA || kind == MESSAGE_DIRECT_PUT;
 }
 
 static inline bool message_is_note(enum message_kind kind)

@@ -224,12 +224,12 @@ static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_
     const uint32_t key_index = message_has_key(request->kind) ? host_key_index(sim, request->key) : UINT32_MAX;
     const uint32_t number = sequence_find(sim, request->config);
     const bool is_adopted = request->kind == MESSAGE_ADOPT && item->is_granted;
-    if ((request->kind == MESSAGE_PUT_DATA || is_adopted) && item->status == REPLY_OK) {
+    if ((message_is_put(request->kind) || is_adopted) && item->status == REPLY_OK) {
         const struct entry *entry = is_adopted ? &request->adopt.entry : &request->put_data.entry;
         watch_put_reply(sim, host_index, number, key_index, accepted_tag_of(entry, item->handoffs));
         ledger_stored(sim, host_index, number, request->key, entry, item->handoffs);
     }
-    if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK && maps_is_register(request))
+    if (message_is_put(request->kind) && item->status == REPLY_OK && maps_is_register(request))
         maps_stored(sim, host_index, number, &request->put_data.entry);
     if (request->kind == MESSAGE_CLAIM && item->status == REPLY_OK)
         decisions_promised(sim, host_index, request, item->promised);
@@ -271,9 +271,11 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     const enum message_kind kind = item->request.kind;
     item->status = reply->status;
     item->is_granted = false;
-    item->handoffs = reply->status == REPLY_OK && kind == MESSAGE_PUT_DATA ? reply->handoffs : (struct voters){0};
+    item->handoffs = reply->status == REPLY_OK && message_is_put(kind) ? reply->handoffs : (struct voters){0};
     if (reply->status == REPLY_OK && kind == MESSAGE_ADOPT)
         item->handoffs = reply->adopt.handoffs;
+    sim->report->direct_taken_count += kind == MESSAGE_DIRECT_PUT && reply->status == REPLY_OK;
+    sim->report->direct_declined_count += kind == MESSAGE_DIRECT_PUT && reply->status != REPLY_OK;
     item->needs_flush = replica_needs_durability(&item->request, reply);
     watch_touch(sim, host_index, &item->request);
     const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;
@@ -296,8 +298,8 @@ static void watch_refusal(struct sim *sim, const struct sim_host *host, const st
 {
     uint32_t slot;
     struct stored_register held;
-    if ((request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CLAIM) ||
-        (request->kind == MESSAGE_PUT_DATA && request->put_data.handoffs.lacks_own) ||
+    if ((!message_is_put(request->kind) && request->kind != MESSAGE_CLAIM) ||
+        (message_is_put(request->kind) && request->put_data.handoffs.lacks_own) ||
         store_config_find(host->txn, request->config, &slot) != AREG_OK ||
         store_register_get(host->txn, slot, request->key, &held) != AREG_OK)
         return;
@@ -494,6 +496,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     if (error != AREG_EIO || PLANTED(PLANT_REPLY_AFTER_LOST_COMMIT))
         release_replies(sim, host_index, batch);
     jobs_free(batch);
+    reads_look_again(sim, host_index);
     if (has_news && host_is_up(sim, host_index))
         agent_load(sim, host_index);
     else if (host->tasks && agent_wake_ns(sim, agent_of_host(sim, host_index)) == 0)

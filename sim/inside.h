@@ -346,6 +346,7 @@ struct sim_host {
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
     struct late_read *late_reads;
+    uint32_t late_read_count;
     struct write_queue jobs;
     uint64_t batch_begin_ns; /* by its clock */
     /* The batch that the disk is working on. */

@@ -15,6 +15,8 @@ struct late_read {
     struct request request;
     struct fragment_fetch fetch; /* without a place: a reader only warms the index */
     bool is_fetched;
+    bool misses_cache;
+    bool is_kept; /* it waits for the end of an intent */
 };
 
 /* The fragment that a reply names, as the disk has it now; NULL: there is none. */
@@ -62,6 +64,8 @@ static bool answer(struct sim *sim, const struct sim_caller *to, const struct re
     const struct sim_host *host = &sim->hosts[host_index];
     struct reply reply;
     struct store_txn *txn = host_begin(host, STORE_READ);
+    if (request->kind == MESSAGE_GET_DATA)
+        replica_look_for_room(host->replica, txn, host_now(sim, host_index));
     store_defer_reads(txn, fetch);
     const enum areg_error error = replica_read(host->replica, txn, request, &reply);
     store_defer_reads(txn, NULL);
@@ -87,14 +91,37 @@ static bool answer(struct sim *sim, const struct sim_caller *to, const struct re
     return true;
 }
 
+static void plan_in(struct sim *sim, const struct late_read *read, uint64_t delay_ns)
+{
+    sim_push(sim, sim->now_ns + delay_ns,
+             (struct event){.kind = EVENT_READ, .a = read->caller.host_index, .b = read->number});
+}
+
 /* A step may outlast several commits, and sometimes the grace time of an entry, or a whole change. */
 static void plan_step(struct sim *sim, const struct late_read *read)
 {
     const struct sim_host *host = &sim->hosts[read->caller.host_index];
     const bool is_long = fault_is_on(sim, FAULT_DISK) && random_below(&sim->random, 4) == 0;
-    const uint64_t delay_ns = draw_scale(sim, 10 * US, is_long ? SECOND : 4 * host->disk_max_ns);
-    sim_push(sim, sim->now_ns + delay_ns,
-             (struct event){.kind = EVENT_READ, .a = read->caller.host_index, .b = read->number});
+    plan_in(sim, read, draw_scale(sim, 10 * US, is_long ? SECOND : 4 * host->disk_max_ns));
+}
+
+static bool must_keep(const struct sim_host *host, const struct request *request)
+{
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    const bool is_kept = replica_keeps_read(txn, request);
+    store_abort(txn);
+    return is_kept;
+}
+
+void reads_look_again(struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    for (struct late_read *read = host->late_reads; read; read = read->next) {
+        if (!read->is_kept || must_keep(host, &read->request))
+            continue;
+        read->is_kept = false;
+        plan_in(sim, read, 0);
+    }
 }
 
 bool reads_miss_cache(struct sim *sim)
@@ -111,21 +138,30 @@ void reads_take(struct sim *sim, const struct sim_caller *from, const struct req
         connection_answer(sim, from, &busy);
         return;
     }
+    const bool is_kept = must_keep(host, request);
     const bool misses = replica_reads_registers(request) && reads_miss_cache(sim);
     const bool has_cold_index = misses && random_below(&sim->random, 4) == 0;
-    if (!has_cold_index && answer(sim, from, request, misses ? &fetch : NULL))
+    if (!is_kept && !has_cold_index && answer(sim, from, request, misses ? &fetch : NULL))
         return;
     struct late_read *read = malloc(sizeof *read);
     CHECK(read != NULL);
     *read = (struct late_read){.next = host->late_reads,
-                               .number = (uint32_t)++sim->report->late_read_count,
+                               .number = ++host->late_read_count,
                                .caller = *from,
                                .turn = connection_begin_work(sim, from, 1),
                                .header = slice_ref(header),
                                .request = *request,
-                               .fetch = fetch};
+                               .fetch = fetch,
+                               .is_fetched = is_kept,
+                               .misses_cache = misses,
+                               .is_kept = is_kept};
     host->late_reads = read;
-    plan_step(sim, read);
+    sim->report->late_read_count += !is_kept;
+    sim->report->kept_read_count += is_kept;
+    if (is_kept)
+        plan_in(sim, read, INTENT_WAIT_MS * MS);
+    else
+        plan_step(sim, read);
 }
 
 static void drop(struct late_read **link)
@@ -146,6 +182,7 @@ void reads_go_on(struct sim *sim, uint32_t host_index, uint32_t read_number)
     struct late_read *read = *link;
     if (!read)
         return;
+    read->is_kept = false;
     if (!read->is_fetched) {
         if (read->fetch.place != 0)
             store_fragment_fetch(host->store, &read->fetch);
@@ -156,7 +193,7 @@ void reads_go_on(struct sim *sim, uint32_t host_index, uint32_t read_number)
         return;
     }
     if (!heartbeats_intercept(sim, &read->caller, &read->request) &&
-        !answer(sim, &read->caller, &read->request, &read->fetch)) {
+        !answer(sim, &read->caller, &read->request, read->misses_cache ? &read->fetch : NULL)) {
         if (read->fetch.done_count >= FETCH_COUNT_MAX)
             broken(sim, "fetch", "host %s fetches for one read again and again", host->id.text);
         read->is_fetched = false;

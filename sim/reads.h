@@ -17,6 +17,8 @@ bool reads_miss_cache(struct sim *sim);
 void reads_take(struct sim *sim, const struct sim_caller *from, const struct request *request, struct slice header);
 /** The next step of a late read is due, unless its host has crashed. */
 void reads_go_on(struct sim *sim, uint32_t host_index, uint32_t read_number);
+/** After a commit: the reads that have waited for the end of an intent may go on. */
+void reads_look_again(struct sim *sim, uint32_t host_index);
 /** The host's process has ended. */
 void reads_drop(struct sim_host *host);
 

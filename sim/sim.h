@@ -350,6 +350,9 @@ struct sim_report {
     struct sim_outcomes writes;
     uint64_t fault_counts[FAULT_COUNT];
     uint64_t late_read_count;
+    uint64_t kept_read_count;    /* reads that have waited at a host for an intent */
+    uint64_t direct_taken_count; /* direct puts, counted at each member */
+    uint64_t direct_declined_count;
     uint64_t packet_count;
     /* Network traffic, excluding packets between a host and its own agent. */
     uint64_t network_packet_count;

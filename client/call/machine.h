@@ -145,7 +145,7 @@ struct starving {
     struct hold_use hold; /* without an id: it asks for none */
     unsigned loss_count;
     unsigned held_loss_count; /* of these, since it asks for holds */
-    bool was_overrun;         /* writers have cost one of its reads several rounds */
+    bool expects_losses;      /* writers have cost one of its reads several rounds, or the handle its last write */
     uint64_t try_ns_min;      /* of the lost tries before that */
     uint64_t try_ns_max;
     uint64_t keep_ns;       /* a sleep that begins before this time keeps the holds */

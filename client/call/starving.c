@@ -28,13 +28,15 @@ static bool is_starving(const struct machine *machine, uint64_t age_ns)
     /* The shortest try says little about a transaction, which may lose early in one try and late in the next. */
     const uint64_t lost_ns = machine->transact ? machine->time.now_ns - machine->starving.hold.since_ns : age_ns;
     return (age_ns >= AGE_NS_MIN &&
-            (machine->starving.loss_count >= LOSS_COUNT_MIN || machine->starving.was_overrun)) ||
+            (machine->starving.loss_count >= LOSS_COUNT_MIN || machine->starving.expects_losses)) ||
            lost_ns >= u64_max(AGE_NS_MIN, timeout_ns / TIMEOUT_SHARE);
 }
 
 void starving_note_done(struct machine *machine, const struct client_done *done)
 {
-    machine->starving.was_overrun |= done->kind == CLIENT_GET && done->rounds >= OVERRUN_ROUND_COUNT;
+    const bool is_read = done->kind == CLIENT_GET || done->kind == CLIENT_STAT;
+    machine->starving.expects_losses |=
+        (is_read && done->is_contested) || (done->kind == CLIENT_GET && done->rounds >= OVERRUN_ROUND_COUNT);
 }
 
 bool starving_note_loss(struct machine *machine, uint64_t begin_ns)

@@ -1,5 +1,6 @@
 #include "client/dap/ask.h"
 
+#include "client/dap/direct_put.h"
 #include "client/dap/excuse.h"
 #include "client/dap/handoff.h"
 #include "client/dap/list.h"
@@ -11,39 +12,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-void coded_value_move(struct coded_value *to, struct coded_value *from)
-{
-    to->entry = from->entry;
-    lineage_set(&to->lineage, lineage_slice(&from->lineage));
-    to->present = from->present;
-    to->summed = from->summed;
-    for (uint32_t bits = from->present.bits; bits; bits &= bits - 1) {
-        const unsigned i = (unsigned)__builtin_ctz(bits);
-        to->fragments[i] = from->fragments[i];
-        to->checksums[i] = from->checksums[i];
-    }
-    from->present = from->summed = (struct voters){0};
-}
-
-void coded_value_drop(struct coded_value *value, struct voters members)
-{
-    for (uint32_t bits = voters_common(value->present, members).bits; bits; bits &= bits - 1)
-        slice_unref(&value->fragments[__builtin_ctz(bits)]);
-    value->present = voters_minus(value->present, members);
-}
-
-void coded_value_fini(struct coded_value *value)
-{
-    coded_value_drop(value, value->present);
-}
-
-void pieces_drop(struct slice *pieces, unsigned *count)
-{
-    for (unsigned i = 0; i < *count; i++)
-        slice_unref(&pieces[i]);
-    *count = 0;
-}
 
 void ask_init(struct ask *ask)
 {
@@ -290,6 +258,10 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->writes_back = ask->is_left_incomplete = false;
     ask->is_claim = ask->avoids_full = ask->is_denied = false;
     ask->promised = ask->dead_min = TAG_ZERO;
+    ask->brief = options->is_brief ? voters_all(ask->config->member_count) : (struct voters){0};
+    ask->awaits_intent = options->awaits_intent;
+    ask->lacks_offer = false;
+    ask->direct = (struct direct_put){0};
     ask->value.lineage.bytes = 0;
     ask->value.entry = (struct entry){0};
     ask->value.summed = (struct voters){0};
@@ -308,6 +280,9 @@ enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *op
 {
     begin(ask, ASK_GET_DATA, options);
     ask->wants_value = wants_value;
+    const struct voters fast = voters_minus(ask->brief, ask->slow);
+    if (ask->brief.bits)
+        voters_remove(&ask->brief, (unsigned)__builtin_ctz(fast.bits ? fast.bits : ask->brief.bits));
     return begin_with_quorum(ask, now_ns);
 }
 
@@ -406,7 +381,7 @@ bool ask_expects(const struct ask *ask, enum message_kind kind)
 {
     return kind == ask_message_kind(ask->kind) || (kind == link_kind(ask) && ask->link.bytes > 0) ||
            (kind == MESSAGE_ADOPT && ask->kind == ASK_PUT_DATA) || (kind == MESSAGE_PUT_DATA && ask->writes_back) ||
-           (kind == MESSAGE_CLAIM && ask->is_claim);
+           (kind == MESSAGE_CLAIM && ask->is_claim) || (kind == MESSAGE_DIRECT_PUT && ask->kind == ASK_PUT_DATA);
 }
 
 /* Fill in the request's body. Some members get a WRITE_CONFIG, SETTLE or ADOPT instead of the ask's own message. */
@@ -486,7 +461,7 @@ void ask_lost(struct ask *ask, unsigned member_index)
     /* A send time of 0 makes the reply count as late. */
     ask->members[member_index].sent_ns = 0;
     ask_spared(ask, 0);
-    if (ask->kind == ASK_SETTLE || handoff_is_awaited(ask) ||
+    if (ask->kind == ASK_SETTLE || handoff_is_awaited(ask) || ask->direct.declined.bits ||
         (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS))
         ask->wake_ns = 0;
 }
@@ -521,7 +496,9 @@ static void fail_if_shut_out(struct ask *ask)
 static enum areg_error decide(struct ask *ask, uint64_t now_ns)
 {
     settle_wake(ask);
-    excuse_members(ask, now_ns);
+    direct_put_decide(ask, now_ns);
+    if (ask->state == ASK_WAITING)
+        excuse_members(ask, now_ns);
     if (ask->state != ASK_WAITING)
         return AREG_OK;
     if (ask->first.bits == 0 && excuse_has_quorum(ask))
@@ -689,8 +666,10 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
     if (error != AREG_OK)
         return error;
-    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED &&
-        !handoff_can_replace(ask, member_index)) {
+    if (reply->kind == MESSAGE_DIRECT_PUT && direct_put_is_declined(ask, status)) {
+        direct_put_note_declined(ask, member_index, now_ns);
+    } else if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED &&
+               !handoff_can_replace(ask, member_index)) {
         ask_fail(ask, AREG_ESTALE);
     } else if (status != REPLY_OK) {
         receive_refusal(ask, now_ns, member_index, status);
@@ -699,6 +678,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
         voters_remove(&ask->refused, member_index);
         voters_remove(&ask->full, member_index);
         ask->ceiling_z = u64_max(ask->ceiling_z, reply->ceiling_z);
+        ask->lacks_offer |= !reply->offers_direct;
         error = reply->kind == MESSAGE_ADOPT ? AREG_OK : ask->dap->reply(ask, now_ns, member_index, reply);
         if (error != AREG_OK)
             return error;

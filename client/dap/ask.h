@@ -108,6 +108,7 @@ struct candidate {
     struct voters gone;                   /* of these, members that have dropped it since */
     struct voters damaged;                /* members whose stored fragment is damaged */
     struct voters bent;                   /* members whose fragment was damaged in transit, in this round */
+    bool lacks_lineage;                   /* only brief replies have listed it */
     unsigned needed_count;                /* fragments needed: k, or k + 1 to identify a wrong one */
     struct handoffs handoffs;             /* of the members in `listed` */
     /* For each of `handoffs.positions`, the holders that have answered a request for that fragment. */
@@ -131,6 +132,14 @@ struct handoff_plan {
     uint64_t begun_ns;
     bool has_sent;
     bool are_hosts_busy; /* handoffs would only add load, since many members were late; or take the last room */
+};
+
+/** A put-data without a claim, until k members have taken it (direct_put.h). */
+struct direct_put {
+    bool is_on;
+    struct tag base;
+    struct voters declined; /* members that have refused it, for more than a moment */
+    uint64_t declined_ns;   /* when the first one has */
 };
 
 /* The needed_count of a candidate whose fragments all match their checksums, but do not decode to the value. */
@@ -256,6 +265,9 @@ struct ask {
     struct tag granted;  /* the ballot that all replies must show. An open claim's first reply chooses it */
     bool is_denied;      /* some reply has not shown the claim as promised: the result is only that of a get-data */
     struct tag promised; /* the largest in any reply */
+    struct voters brief; /* members that need not send whole lineages */
+    bool awaits_intent;  /* as in struct get_data */
+    bool lacks_offer;    /* also PUT_DATA: some reply has offered no direct put */
 
     /* PUT_DATA: the value (moved in), and the members that copy their fragment from the previous configuration. */
     struct coded_value value;
@@ -267,6 +279,8 @@ struct ask {
     bool is_new_value;
     struct tag dead_min;    /* as in struct put_data; set after ask_begin_put_data() */
     struct voters replaced; /* members that are to replace a corrupt record; set after ask_begin_put_data() */
+
+    struct direct_put direct; /* set after ask_begin_put_data() */
 
     struct handoff_plan plan; /* set only if the code has handoffs */
     struct slice joined;      /* counted: the last payload that had several fragments */
@@ -327,7 +341,9 @@ struct ask_options {
     enum growth growth;
     /* A get-data without the value fetches these members' fragments. If one fails, it sets `wants_value` instead. */
     struct voters donors;
-    struct slice link; /* a worker's question: members must show this successor; else empty */
+    bool is_brief;      /* a get-data asks only one member for whole lineages */
+    bool awaits_intent; /* as in struct get_data; needs `asks_all` */
+    struct slice link;  /* a worker's question: members must show this successor; else empty */
 };
 
 /** Call once before the first use. Between two uses, call ask_fini(). */

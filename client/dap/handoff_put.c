@@ -82,7 +82,8 @@ static void plan_first_round(struct ask *ask)
 {
     const struct voters all = voters_all(ask->config->member_count);
     struct voters present = voters_minus(all, find_given_up(ask));
-    const bool is_early = ask->is_new_value || (PLANTED(PLANT_HOLLOW_TOO_EARLY) && !ask->is_move);
+    const bool is_early =
+        (ask->is_new_value && !ask->direct.is_on) || (PLANTED(PLANT_HOLLOW_TOO_EARLY) && !ask->is_move);
     ask->plan.has_sent = true;
     if (!is_early || ask->value.entry.value_bytes == 0 || !ask->dap->is_quorum(ask, present))
         return;

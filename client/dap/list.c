@@ -167,10 +167,19 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
     added->value.entry.flags &= ENTRY_TOMBSTONE;
     added->value.present = added->value.summed = added->listed = added->gone = (struct voters){0};
     added->damaged = added->bent = (struct voters){0};
+    added->lacks_lineage = ask->brief.bits && lineage_may_be_brief(entry->lineage);
     handoff_forget(added);
     added->needed_count = ask->config->code.k;
     *found = added;
     return AREG_OK;
+}
+
+void list_note_lineage(const struct ask *ask, struct candidate *candidate, unsigned member_index, struct slice lineage)
+{
+    if (!candidate->lacks_lineage || (voters_has(ask->brief, member_index) && lineage_may_be_brief(lineage)))
+        return;
+    lineage_set(&candidate->value.lineage, lineage);
+    candidate->lacks_lineage = false;
 }
 
 /* ---------------------------------------------------------------- late and damaged fragments */
@@ -233,9 +242,10 @@ void list_fail_lost(struct ask *ask)
 
 uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint64_t payload_bytes)
 {
-    const uint64_t sent_ns = ask->members[member_index].sent_ns;
-    if (sent_ns == 0)
+    if (ask->members[member_index].sent_ns == 0)
         return 0; /* the member is down */
+    /* The time that members have kept the request does not count. */
+    const uint64_t sent_ns = u64_max(ask->members[member_index].sent_ns, ask->awaits_intent ? ask->quorum_ns : 0);
     const uint64_t usual_ns = ask->hedge_ns + payload_bytes * ask->hedge_kib_ns / 1024;
     /* The deadline moves while the member delivers, so it need not cut the wait short. */
     return sent_ns + (voters_has(ask->delivering, member_index) ? usual_ns : ask_limit_patience_ns(ask, usual_ns));
@@ -342,6 +352,10 @@ static enum areg_error request_put(struct ask *ask, unsigned member_index, struc
                              .replaces_corrupt = voters_has(ask->replaced, member_index),
                              .handoffs = handoff_choose(ask, member_index)};
     put->entry.lineage = lineage_slice(&value->lineage);
+    if (ask->direct.is_on) {
+        request->kind = MESSAGE_DIRECT_PUT;
+        put->base = ask->direct.base;
+    }
     if (!put->handoffs.lacks_own) {
         const enum areg_error error = list_make_fragment(ask, member_index);
         if (error != AREG_OK)
@@ -360,6 +374,8 @@ enum areg_error list_request(struct ask *ask, unsigned member_index, struct requ
         request->get_tag.fragment_bytes = ask->fragment_bytes;
     } else if (ask->kind == ASK_GET_DATA) {
         request->get_data = ask->members[member_index].wanted;
+        request->get_data.is_brief = voters_has(ask->brief, member_index);
+        request->get_data.awaits_intent = ask->awaits_intent && ask->members[member_index].sent_count == 0;
     } else {
         CHECK(ask->kind == ASK_LIST_KEYS);
         request->list_keys = ask->list_keys;

@@ -22,6 +22,8 @@ bool list_is_sound(const struct data_reply *data);
 bool list_is_candidate_of(const struct candidate *candidate, const struct entry *entry);
 /** Find or add the candidate of an entry. The pointer is valid until the next one is added. AREG_ENOMEM only. */
 enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, struct candidate **found) MUST_USE;
+/** A member has listed the candidate with this lineage, which may be the first whole one. */
+void list_note_lineage(const struct ask *ask, struct candidate *candidate, unsigned member_index, struct slice lineage);
 /** GET_DATA: whether a member's last request was for its own fragment of this tag. */
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag);
 /** GET_DATA: call it at the end of a round, before resetting that. */

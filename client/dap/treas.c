@@ -139,6 +139,7 @@ static enum areg_error note_entry(struct ask *ask, unsigned member_index, const 
     const enum areg_error error = list_candidate_of(ask, entry, &candidate);
     if (error != AREG_OK)
         return error;
+    list_note_lineage(ask, candidate, member_index, entry->lineage);
     voters_add(&candidate->listed, member_index);
     voters_remove(&candidate->gone, member_index);
     candidate->checksums[member_index] = entry->fragment_checksum;

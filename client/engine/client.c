@@ -64,6 +64,7 @@ void client_destroy(struct client *client)
         return;
     watches_fini(client);
     follow_up_fini(client);
+    bases_fini(&client->bases);
     key_holds_drop_all(client);
     slots_vacate_all(client);
     if (client->confirmations.items)
@@ -169,7 +170,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->rounds = 0;
     outcome->round_ns_min = 0;
     outcome->configuration = 0;
-    outcome->wrote_back = false;
+    outcome->wrote_back = outcome->has_yielded = outcome->is_contested = false;
     outcome->denial = DENIAL_NONE;
     outcome->detail[0] = 0;
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
@@ -211,6 +212,7 @@ static void submit_write(struct client *client, struct operation *operation, con
     operation->write.has_follow_up = access->has_follow_up;
     operation->write.is_conditional = access->is_conditional;
     operation->write.expected_tag = access->expected_tag;
+    operation->write.is_retried = access->is_retried;
     operation->write.is_zero_exact = access->is_zero_exact || access->is_on_version;
     operation->write.tag_floor = access->tag_floor;
     operation->write.newest = TAG_ZERO;

@@ -118,7 +118,7 @@ struct hold_use {
     uint64_t wait_end_ns;  /* from then on, it ignores holds; 0, or too late: after half of its time */
     uint32_t time_ms;      /* of the hold, at least 1 */
     bool passes;           /* a write ignores other calls' holds, and a read waits only briefly */
-    bool yields;           /* a write ends with AREG_EBUSY instead of waiting */
+    bool yields;           /* a write ends instead of waiting: see `has_yielded` */
     uint64_t pause_end_ns; /* set by the engine: until then, a write that passes still waits for an export's pause */
 };
 
@@ -130,15 +130,16 @@ struct client_access {
     struct slice summary;         /* PUT of an object: copied */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
-    bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/cluster/floor.h) */
-    struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
-    enum pool_kind least_pool;    /* AREG_EINVAL if the key's pool is of a lower kind; at most POOL_TRANSACTIONAL */
-    uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
-    bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
-    bool has_follow_up;           /* conditional PUT: the next write on its tag will need no claim (follow_up.h) */
-    bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
-    uint32_t expected_bytes;      /* GET of an object's piece: its size. Else 0 */
-    uint64_t due_ns;              /* hosts write in the order of this time; 0: none */
+    bool is_retried;           /* the caller reads again after AREG_ESTALE, which may then be a guess, without a tag */
+    bool is_zero_exact;        /* an `expected_tag` of zero matches no other floor tag (core/cluster/floor.h) */
+    struct tag tag_floor;      /* PUT, DEL: the new tag is larger than this one */
+    enum pool_kind least_pool; /* AREG_EINVAL if the key's pool is of a lower kind; at most POOL_TRANSACTIONAL */
+    uint64_t ttl_ms;           /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
+    bool is_renewal;           /* conditional PUT with a TTL, of the value that the key has: its tag stays */
+    bool has_follow_up;        /* conditional PUT: the next write on its tag will need no claim (follow_up.h) */
+    bool is_expiry;            /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
+    uint32_t expected_bytes;   /* GET of an object's piece: its size. Else 0 */
+    uint64_t due_ns;           /* hosts write in the order of this time; 0: none */
     struct hold_use hold;
     /*
      * For transactions. Without `sees_intents` or `is_on_version`, an operation that finds an intent waits until it is
@@ -407,6 +408,8 @@ struct client_done {
     uint32_t configuration; /* index of the newest one that was asked */
     bool wrote_back;        /* a read that needed a second round */
     bool is_decided;        /* the operation has reached a decided configuration */
+    bool is_contested;      /* GET, STAT: the handle's last write of the key has met a rival */
+    bool has_yielded;       /* a write with `hold.yields` has met a hold: AREG_EBUSY, or else AREG_EMAYBE */
     enum denial denial;     /* why access was denied, if that has ended the operation */
     char detail[256];       /* hosts that did not answer */
     /* VISIT: the host's greeting, with the number of its copy afterwards. A later copy is in `page`. */

@@ -7,13 +7,14 @@
  */
 #include "client/engine/engine.h"
 
-#include "client/dap/excuse.h"
 #include "client/dap/room.h"
+#include "client/engine/ballots.h"
+#include "client/engine/bases.h"
+#include "client/engine/early_read.h"
 #include "client/engine/follow_up.h"
 #include "client/engine/found.h"
 #include "client/engine/key_holds.h"
 #include "codec/checksum.h"
-#include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/cluster/floor.h"
@@ -25,21 +26,8 @@
 
 /* A base is the caller's input. One above this does not set the ballot, or a typo could use up all ballots. */
 #define BASE_Z_MAX (UINT64_C(1) << 48)
-/* A round that took longer than this, and than a reply may take, has met an outage. It does not lengthen the pauses. */
-#define ROUND_NS_USUAL_MAX UINT64_C(20000000)
-/* Pauses of an operation that waits for an intent. */
-#define WAIT_NS_MIN UINT64_C(1000000)
-#define WAIT_NS_MAX UINT64_C(20000000)
 
 enum {
-    /* Ballots rise by a random step of up to this, so that no handle wins all ties by its `w`. */
-    BALLOT_STEP_MAX = 4,
-    /* Each pause makes that step four times as large, up to so many times. */
-    BALLOT_GROWTH_COUNT_MAX = 5,
-    /* A ballot's z modulo this tells rivals how long to wait for its put: see patience_ns_of(). */
-    PATIENCE_COUNT = BALLOT_STEP_Z,
-    /* The random part of a pause lasts at most so many rounds. */
-    PAUSE_ROUND_COUNT_MAX = 64,
     /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
     POLITE_PAUSE_COUNT = 2,
     /* A get does not fetch a larger intent again. It needs one more round when the intent is gone. */
@@ -56,24 +44,10 @@ static void report_own(struct operation *operation, struct tag version)
     operation->outcome.version = version;
 }
 
-/* What the handle's last operation on this key has found; zero: unknown. */
-static struct seen_tag last_seen(const struct client *client, const struct operation *operation)
-{
-    const uint64_t hash = key_hash(operation->key);
-    const struct seen_tag *seen = &client->seen_tags[hash % SEEN_TAG_COUNT];
-    return seen->key_hash == hash ? *seen : (struct seen_tag){0};
-}
-
 static bool holds_claim(const struct operation *operation)
 {
     const struct decision *decision = &operation->decision;
     return decision->step == DECISION_GRANTED && tag_compare(decision->ballot, found_tag(operation)) > 0;
-}
-
-/* Whether a rescue has to give the found value a new version. */
-static bool is_below_floor(const struct operation *operation)
-{
-    return tag_compare(found_version(operation), operation->decision.version_floor) < 0;
 }
 
 /* The members that can take their fragments of the found value from their own disks. A rescue may change its version.
@@ -103,7 +77,10 @@ static struct ask_options prepare(struct client *client, struct operation *opera
     decision->step_ns = now_ns;
     operation->again_ns = UINT64_MAX;
     view_set(&operation->view, view_ref(decision_asks_parent(decision) ? decision->parent : decision->view));
-    return operation_ask_options(client, operation, now_ns);
+    struct ask_options options = operation_ask_options(client, operation, now_ns);
+    options.is_brief = (operation->kind == CLIENT_GET || operation->kind == CLIENT_STAT) && !decision->wants_lineage &&
+                       step != DECISION_CLAIM;
+    return options;
 }
 
 /* After a restore, a quorum may have too few fragments of a value. A rescue must not give that value up. */
@@ -117,17 +94,25 @@ static void begin_deciding(struct client *client, struct operation *operation, e
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
-    options.asks_all |= key_holds_ask(client, operation, now_ns);
+    options.awaits_intent = operation->decision.wait_count > 0;
+    options.asks_all |= key_holds_ask(client, operation, now_ns) || options.awaits_intent;
     const bool wants_value = operation->decision.wants_value || operation->decision.must_fetch;
     begin_deciding(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
 }
 
 /* Only closed members count, so no put can complete in the predecessor without being seen here (S1). */
-static void ask_parent(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
+static struct ask_options prepare_parent(struct client *client, struct operation *operation, enum decision_step step,
+                                         uint64_t now_ns)
 {
     struct ask_options options = prepare(client, operation, step, now_ns);
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
+    return options;
+}
+
+static void ask_parent(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
+{
+    struct ask_options options = prepare_parent(client, operation, step, now_ns);
     if (operation->kind == CLIENT_MOVE)
         options.donors = operation->move.donors;
     /* If a comparison finds the value lost, a put completes it. So that is no reason to wait for dead members. */
@@ -143,34 +128,26 @@ static void begin_inheriting(struct client *client, struct operation *operation,
 {
     if (operation_is_write(operation))
         operation->decision.wants_value = false;
-    ask_parent(client, operation, DECISION_INHERIT, now_ns);
+    operation->decision.keeps_claim = operation->decision.step == DECISION_GRANTED;
+    if (!early_read_adopt(client, operation)) {
+        ask_parent(client, operation, DECISION_INHERIT, now_ns);
+        return;
+    }
+    prepare(client, operation, DECISION_INHERIT, now_ns);
+    operation_enter(client, operation, OP_DECIDING, now_ns);
+    decide_proceed(client, operation, now_ns);
 }
 
-/* Without this wait, fast writers would overtake every put of a large value or over a slow link. */
-static uint64_t patience_ns_of(uint64_t z)
+/* A large value that has been moved would cross the network twice. */
+static void read_parent_early(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    return z % PATIENCE_COUNT ? ROUND_NS_USUAL_MAX << z % PATIENCE_COUNT : 0;
-}
-
-static uint64_t patience_for(uint64_t put_ns)
-{
-    uint64_t patience = 0;
-    while (put_ns > ROUND_NS_USUAL_MAX && patience + 1 < PATIENCE_COUNT && patience_ns_of(patience) < 2 * put_ns)
-        patience++;
-    return patience;
-}
-
-/* The longer an operation has paused, the further the others have advanced, and the larger its step must be. */
-static void raise_ballot(struct client *client, struct operation *operation)
-{
-    struct decision *decision = &operation->decision;
-    const struct tag floor = PLANTED(PLANT_DROP_LOW_BALLOT) ? TAG_ZERO : config_floor(&decision->view->config);
-    const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), tag_max(decision->ballot, floor));
-    const uint64_t growth_count = u64_min(decision->pause_count, BALLOT_GROWTH_COUNT_MAX);
-    const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * growth_count);
-    if (decision->ballot.w == 0)
-        follow_up_choose_w(client, operation);
-    decision->ballot.z = (largest.z / PATIENCE_COUNT + step) * PATIENCE_COUNT + patience_for(decision->put_ns);
+    const struct decision *decision = &operation->decision;
+    if (decision->wants_value &&
+        (operation->expected_bytes > 0 || decision->view->large_read_count + decision->parent->large_read_count > 0))
+        return;
+    struct ask_options options = prepare_parent(client, operation, DECISION_INHERIT, now_ns);
+    options.asks_all = true;
+    early_read_begin(operation, &options, now_ns);
 }
 
 /* Claim the register. If the operation holds the claim already, this only asks again. */
@@ -180,7 +157,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     const bool is_repeated = PLANTED(PLANT_OPEN_TWICE) && decision->ballot.w != 0 && decision->denied_count == 0;
     const bool is_first = decision->ballot.w == 0 || is_repeated;
     if (!holds_claim(operation) && !is_repeated)
-        raise_ballot(client, operation);
+        ballots_raise(client, operation);
     if (PLANTED(PLANT_CAS_PLAIN_MOVE) && operation->kind == CLIENT_MOVE)
         decision->ballot.w = PLANTED_MOVE_W;
     if (decision->ballot.z >= TAG_Z_MAX) {
@@ -206,16 +183,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
 static void begin_pause(struct client *client, struct operation *operation, enum decision_step step, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
-    const uint64_t round_ns = u64_min(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
-    const struct backoff backoff = {.first_ns = 2 * round_ns, .max_ns = PAUSE_ROUND_COUNT_MAX * round_ns};
-    const uint64_t spread_ns = u64_min(backoff_ns(backoff, decision->pause_count), left_ns / 8);
-    const bool is_awaited = decision_has_rival(decision) && !tag_equal(decision->promised, decision->outwaited);
-    const uint64_t asked_ns = is_awaited ? patience_ns_of(decision->promised.z) : 0;
-    const uint64_t patience_ns = u64_min(asked_ns, left_ns / 2);
-    if (patience_ns == asked_ns && is_awaited)
-        decision->outwaited = decision->promised;
-    operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
+    operation->again_ns = ballots_end_of_pause(client, operation, now_ns);
     decision->pause_count++;
     decision->step = step;
     view_set(&operation->view, view_ref(decision->view));
@@ -238,8 +206,7 @@ static void forget_found(struct operation *operation)
 static void wait_for_intent(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    const uint64_t spread_ns = u64_min(2 * WAIT_NS_MIN * decision->wait_count, WAIT_NS_MAX - WAIT_NS_MIN);
-    operation->again_ns = now_ns + WAIT_NS_MIN + random_below(&client->random, spread_ns);
+    operation->again_ns = ballots_end_of_wait(client, operation, now_ns);
     decision->wants_value =
         operation->kind == CLIENT_GET && operation->carried.value.entry.value_bytes <= REFETCHED_BYTES_MAX;
     decision->step = DECISION_PAUSE_BEFORE_LOOK;
@@ -255,6 +222,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
 {
     struct decision *decision = &operation->decision;
     const struct tag dead_min = decision->step == DECISION_GRANTED ? decision->dead_min : TAG_ZERO;
+    const bool is_direct = decision->step == DECISION_BASED;
     const struct ask_options options = prepare(client, operation, DECISION_PUT, now_ns);
     struct coded_value value;
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
@@ -280,6 +248,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
     if (operation->kind == CLIENT_MOVE)
         operation->ask.plan.preferred = move_receivers(&operation->source->config, &operation->target->config);
     operation->ask.dead_min = dead_min;
+    operation->ask.direct = (struct direct_put){.is_on = is_direct, .base = decision->attempts.last_tag};
     operation->ask.is_new_value = decision->will_write;
     operation->outcome.wrote_back |= !decision->will_write;
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
@@ -333,7 +302,7 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
     }
     if (tag_is_zero(attempts->first))
         attempts->first = attempts->version;
-    attempts->last_tag = decision->ballot;
+    attempts->last_tag = decision->step == DECISION_BASED ? found_tag(operation) : decision->ballot;
     operation->outcome.value_bytes = value.entry.value_bytes;
     if (decision->origin == ORIGIN_LOST)
         lineage_init_over_lost(&value.lineage, attempts->version);
@@ -348,12 +317,23 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
 
 /* ---------------------------------------------------------------- choosing the next step */
 
+static void note_seen(struct client *client, struct operation *operation, struct tag applied)
+{
+    const struct decision *decision = &operation->decision;
+    struct seen_tag seen = {key_hash(operation->key), found_tag(operation), found_visible_tag(operation),
+                            client_last_seen(client, operation->key).has_lost};
+    if (operation_is_write(operation))
+        seen.has_lost = tag_is_zero(applied) || decision->pause_count > 0 || operation->hold.id != 0;
+    else if (operation->hold.id != 0) /* The holder's claim need not spare the write that the hold has interrupted. */
+        seen.tag = tag_max(seen.tag, tag_max(decision->newest, decision->promised));
+    operation->outcome.is_contested = seen.has_lost;
+    client->seen_tags[seen.key_hash % SEEN_TAG_COUNT] = seen;
+}
+
 static void finish(struct client *client, struct operation *operation, struct tag applied, uint64_t now_ns)
 {
     const struct carried *carried = &operation->carried;
-    const uint64_t hash = key_hash(operation->key);
-    client->seen_tags[hash % SEEN_TAG_COUNT] =
-        (struct seen_tag){hash, found_tag(operation), found_visible_tag(operation)};
+    note_seen(client, operation, applied);
     if (carried->view && carried->is_complete)
         confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
     if (tag_is_zero(applied))
@@ -362,6 +342,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
         report_own(operation, applied);
     if (!tag_is_zero(applied) && tag_equal(applied, found_version(operation)))
         follow_up_remember(client, operation);
+    bases_remember(client, operation, now_ns);
     key_holds_note_end(client, operation, now_ns);
     if (operation_is_write(operation)) {
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
@@ -421,11 +402,11 @@ static void complete_found(struct client *client, struct operation *operation, u
         return;
     }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
-    const bool can_help = decision->origin == ORIGIN_HERE && !carried->is_complete && !is_below_floor(operation) &&
-                          !found_is_below_timer(operation) &&
+    const bool can_help = decision->origin == ORIGIN_HERE && !carried->is_complete &&
+                          !found_needs_new_version(operation) && !found_is_below_timer(operation) &&
                           tag_compare(found_tag(operation), decision->promised) >= 0;
     if (can_put_found(operation) && holds_claim(operation)) {
-        if (is_below_floor(operation))
+        if (found_needs_new_version(operation))
             give_new_version(operation);
         put(client, operation, decision->ballot, (struct voters){0}, now_ns);
         return;
@@ -434,7 +415,7 @@ static void complete_found(struct client *client, struct operation *operation, u
         put(client, operation, found_tag(operation), carried->holders, now_ns);
         return;
     }
-    decision->wants_value = true;
+    decision->wants_value = decision->wants_lineage = true;
     /* If only a bound forbids the put, there is no writer to wait for. */
     const bool is_below_bound =
         tag_is_floor(decision->promised) && tag_compare(decision->promised, found_tag(operation)) > 0;
@@ -532,56 +513,6 @@ static void choose_step(struct client *client, struct operation *operation, uint
 
 /* ---------------------------------------------------------------- after a step */
 
-void decide_note_unreadable(struct operation *operation)
-{
-    const struct ask *ask = &operation->ask;
-    for (unsigned i = 0; i < ask->candidate_count && ask->chosen < 0; i++)
-        operation->decision.must_fetch |= candidate_position_count(&ask->candidates[i]) >= ask->config->code.k;
-}
-
-static void end_claim(struct decision *decision, bool is_granted)
-{
-    if (is_granted)
-        decision->step = DECISION_GRANTED;
-    else
-        decision->denied_count++;
-}
-
-/* Keep the result of a get-data. Any value in this configuration counts before the predecessor's. */
-static void keep_found(struct operation *operation)
-{
-    struct decision *decision = &operation->decision;
-    const struct ask *ask = &operation->ask;
-    struct carried *carried = &operation->carried;
-    decision->newest = tag_max(decision->newest, tag_max(ask_newest_listed(ask), ask->tag));
-    if (decision->step != DECISION_INHERIT) {
-        decision->promised = ask->promised;
-        decision->has_listed |= !tag_is_zero(ask_newest_listed(ask));
-        decide_note_unreadable(operation);
-        operation_note_corrupt(operation);
-    }
-    if (decision->step == DECISION_CLAIM) {
-        decision->ballot = ask->granted;
-        decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
-        end_claim(decision, !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS));
-    }
-    if (ask->chosen < 0 && decision->origin != ORIGIN_HERE && decision->step != DECISION_INHERIT)
-        return;
-    decision->origin = decision->step == DECISION_INHERIT ? ORIGIN_INHERITED : ORIGIN_HERE;
-    decision->has_value = ask->wants_value;
-    carried_fini(carried);
-    if (ask->chosen < 0)
-        return;
-    carried_take_chosen(operation);
-    /* A move, and a write that has to rule out its own put, need the value complete in the new configuration. */
-    const bool must_move =
-        operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
-    carried->is_complete = ask->is_complete && !(decision->origin == ORIGIN_INHERITED && must_move) &&
-                           !is_below_floor(operation) && !decision->must_send && !found_is_below_timer(operation);
-    if (operation->view->config.kind == POOL_PLAIN)
-        lineage_init_root(&carried->value.lineage, found_tag(operation));
-}
-
 /* Whether the operation can do without the register's value (docs/internals/protocol.md, "Lost registers"). */
 static bool goes_over_lost(const struct operation *operation)
 {
@@ -591,39 +522,6 @@ static bool goes_over_lost(const struct operation *operation)
         return !operation->write.is_conditional && !operation->write.may_have_effect;
     return operation->has_order && operation->decision.origin != ORIGIN_HERE && operation->carried.view &&
            (operation->order.is_forced || operation->order.on_lost != ON_LOST_KEEP);
-}
-
-/* The get-data has found the value lost. Its replies still show the tags and promises. */
-static void keep_lost(struct operation *operation)
-{
-    struct decision *decision = &operation->decision;
-    const struct ask *ask = &operation->ask;
-    decision->newest = tag_max(tag_max(decision->newest, found_floor(operation)), ask_newest_known(ask));
-    if (!excuse_meets_all_writes(ask) && !decision->has_leapt) {
-        decision->newest.z += BLIND_LEAP_Z;
-        decision->has_leapt = true;
-    }
-    if (decision->step != DECISION_INHERIT) {
-        decision->promised = ask->promised;
-        operation_note_corrupt(operation);
-    }
-    if (decision->step == DECISION_CLAIM) {
-        decision->ballot = tag_max(decision->ballot, ask->granted);
-        decision->dead_min = TAG_ZERO;
-        end_claim(decision, !ask->is_denied && tag_compare(decision->ballot, decision->newest) > 0);
-    }
-    decision->origin = ORIGIN_LOST; /* The predecessor's value does not count. */
-    if (operation_is_write(operation))
-        carried_fini(&operation->carried);
-    else
-        decision->version_floor = decision->newest;
-}
-
-static void keep_put(struct operation *operation)
-{
-    carried_take(&operation->carried, operation->view, &operation->ask.value);
-    operation->carried.is_complete = operation->decision.has_value = true;
-    operation->carried.unconfirmed = voters_all(operation->view->config.member_count);
 }
 
 static bool needs_other_kind(const struct operation *operation)
@@ -636,21 +534,20 @@ static void end_step(struct client *client, struct operation *operation, uint64_
     struct decision *decision = &operation->decision;
     const bool is_overtaken = operation->ask.error == AREG_ESTALE;
     const uint64_t round_ns = now_ns - decision->step_ns;
-    decision->round_ns = u64_max(decision->round_ns, round_ns);
-    if (operation->outcome.round_ns_min == 0 || round_ns < operation->outcome.round_ns_min)
+    if (!operation->ask.awaits_intent)
+        decision->round_ns = u64_max(decision->round_ns, round_ns);
+    bases_note_step(client, operation);
+    /* An early read has had no round of its own. */
+    if (operation->ask.round_count > 0 &&
+        (operation->outcome.round_ns_min == 0 || round_ns < operation->outcome.round_ns_min))
         operation->outcome.round_ns_min = round_ns;
     if (is_overtaken) {
         decision->put_ns = round_ns;
         operation->view->slow = (struct voters){0}; /* The promise may be on a member that claims have spared. */
-    } else if (operation->ask.state == ASK_FAILED) {
-        keep_lost(operation);
     } else {
-        operation_note_slow(operation);
-        if (decision->step == DECISION_PUT)
-            keep_put(operation);
-        else
-            keep_found(operation);
+        decision_keep_result(operation);
     }
+    decision->keeps_claim = false;
     operation_close_ask(client, operation);
     if (needs_other_kind(operation))
         phase_refuse_pool(client, operation);
@@ -684,9 +581,16 @@ static void measure(struct client *client, struct operation *operation, uint64_t
     look(client, operation, now_ns);
 }
 
-/* The writers have also overtaken a claim, and only a look can ask for a hold. */
+/*
+ * The writers have also overtaken a claim, and only a look can ask for a hold. That is not worth it for a write that
+ * would only learn how stale it is.
+ */
 static void meet_overrun(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    if (operation_is_write(operation) && operation->write.is_retried && !operation->write.may_have_effect) {
+        operation_give_up(client, operation, AREG_ESTALE);
+        return;
+    }
     key_holds_note_overrun(client, operation, now_ns);
     if (operation->ask.is_claim) {
         operation_close_ask(client, operation);
@@ -724,7 +628,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
 static void init_decision(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    *decision = (struct decision){.newest = tag_max(last_seen(client, operation).tag, operation->timer_tag)};
+    *decision =
+        (struct decision){.newest = tag_max(client_last_seen(client, operation->key).tag, operation->timer_tag)};
     if (!operation_is_write(operation))
         return;
     decision->newest = tag_max(decision->newest, operation->write.tag_floor);
@@ -737,7 +642,7 @@ static void init_decision(struct client *client, struct operation *operation)
 static bool has_old_base(const struct client *client, const struct operation *operation)
 {
     return operation->write.is_conditional && tag_is_zero(operation->timer_tag) &&
-           tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
+           tag_compare(operation->write.expected_tag, client_last_seen(client, operation->key).version) < 0;
 }
 
 void decide_begin_rescue(struct client *client, struct operation *operation, struct tag version_floor, uint64_t now_ns)
@@ -778,11 +683,12 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
         init_decision(client, operation);
     else if (decision->view->config.index < operation->view->config.index)
         decision->attempts.last_tag = decision->promised = TAG_ZERO; /* Each configuration has its own ballots. */
+    early_read_drop(operation);
     view_set(&decision->view, view_ref(operation->view));
     view_set(&decision->parent, view_ref(parent));
     forget_found(operation);
     decision->step = DECISION_BEGINNING;
-    decision->must_fetch = decision->has_compared = false;
+    decision->must_fetch = decision->has_compared = decision->keeps_claim = false;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
@@ -790,11 +696,20 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
                                          !needs_other_kind(operation));
     if (decision->will_write && follow_up_resume(client, operation)) {
         if (PLANTED(PLANT_FOLLOW_WITH_GAP))
-            raise_ballot(client, operation);
+            ballots_raise(client, operation);
         put_own(client, operation, now_ns);
-    } else if (is_denied || (decision->will_write && !parent && !operation_is_measuring(operation))) {
-        claim(client, operation, now_ns);
-    } else {
-        look(client, operation, now_ns);
+        return;
     }
+    if (decision->will_write && bases_recall(client, operation, now_ns)) {
+        decision->step = DECISION_BASED;
+        ballots_raise(client, operation);
+        put_own(client, operation, now_ns);
+        return;
+    }
+    if (parent && operation->kind != CLIENT_MOVE)
+        read_parent_early(client, operation, now_ns);
+    if (is_denied || (decision->will_write && !operation_is_measuring(operation)))
+        claim(client, operation, now_ns);
+    else
+        look(client, operation, now_ns);
 }

@@ -1,5 +1,5 @@
 /*
- * The state of a read, write or move in a decided configuration. decide.c changes it.
+ * The state of a read, write or move in a decided configuration. decide.c takes its steps.
  *
  * A write that meets no rival goes straight down. Any step that finds a value, or fails to, may lead to another one:
  *
@@ -13,6 +13,8 @@
  *    GRANTED --> PUT ----------------------------+
  *
  * A PUT needs no GRANTED if it completes a value under that value's own tag, or if it follows up the handle's last put.
+ * Nor does a direct put: BEGINNING --> BASED --> PUT. A claim that finds no value goes on GRANTED --> INHERIT -->
+ * GRANTED.
  */
 #ifndef CLIENT_ENGINE_DECISION_H
 #define CLIENT_ENGINE_DECISION_H
@@ -22,8 +24,9 @@
 struct operation;
 
 enum decision_step {
-    /* These two last only until the next step is chosen, within the same event. */
+    /* These three last only until the next step is chosen, within the same event. */
     DECISION_BEGINNING,
+    DECISION_BASED,   /* the handle remembers the value that the write replaces (bases.h) */
     DECISION_GRANTED, /* a quorum has granted the claim that has just ended */
 
     /* Each of these is one round. */
@@ -51,7 +54,7 @@ struct attempts {
     struct tag first;    /* its first version; all have the same `w` */
     struct tag version;  /* its last version, */
     struct tag parent;   /* and the version that this one replaces */
-    struct tag last_tag; /* of its last put in the present configuration */
+    struct tag last_tag; /* of its last put in the present configuration; of the base, if that was a direct put */
 };
 
 struct decision {
@@ -62,6 +65,7 @@ struct decision {
     /* The write. */
     bool will_write;       /* as far as is known, the operation's own value has yet to be put */
     struct tag ballot;     /* of the last claim */
+    bool keeps_claim;      /* INHERIT: that claim was granted, and has found no value */
     struct tag dead_min;   /* while GRANTED: the tag that follows the one that the claim has found */
     struct tag base_floor; /* the floor of the last configuration in which the base has matched an absent key */
     struct attempts attempts;
@@ -76,9 +80,14 @@ struct decision {
 
     /* Reasons to fetch the fragments, or to send them in a move. */
     bool wants_value;
-    bool must_fetch; /* in this configuration, even without `wants_value`: see decide_note_unreadable() */
-    bool has_listed; /* a member has listed an entry, whose tag only a put with fragments can declare dead */
-    bool must_send;  /* a member could not adopt its fragment, and is still without it */
+    bool wants_lineage; /* whole, from every member */
+    bool must_fetch;    /* in this configuration, even without `wants_value`: see decision_note_unreadable() */
+    bool has_listed;    /* a member has listed an entry, whose tag only a put with fragments can declare dead */
+    bool must_send;     /* a member could not adopt its fragment, and is still without it */
+
+    /* Whether a direct put may follow: see bases.h. */
+    bool has_offer; /* in the last step */
+    bool is_calm;   /* no other handle has just written the value that was found first */
 
     /* What it does only once. */
     bool has_compared;     /* since it has reached the configuration, or waited for an intent */
@@ -102,6 +111,14 @@ static inline bool decision_asks_parent(const struct decision *decision)
 
 /** Whether another operation seems to be between its claim and its put. */
 bool decision_has_rival(const struct decision *decision);
+/** The step's ask is done, or has found the value lost. Keep what it shows, before it is closed. */
+void decision_keep_result(struct operation *operation);
+/**
+ * Call this before a get-data in the decided configuration is closed. An abandoned write with damaged fragments seems
+ * readable until they are fetched. If the get-data has ruled one out, all further steps fetch, or they would find it
+ * again.
+ */
+void decision_note_unreadable(struct operation *operation);
 /** Assert the invariants of an operation in the state OP_DECIDING, between two events. */
 void decision_check(const struct operation *operation);
 

@@ -91,7 +91,7 @@ static bool is_vote(const struct reply *reply)
 {
     const enum message_kind kind = reply->kind;
     return reply->status == REPLY_OK &&
-           (kind == MESSAGE_GET_TAG || kind == MESSAGE_GET_DATA || kind == MESSAGE_PUT_DATA || kind == MESSAGE_CLAIM ||
+           (kind == MESSAGE_GET_TAG || kind == MESSAGE_GET_DATA || message_is_put(kind) || kind == MESSAGE_CLAIM ||
             kind == MESSAGE_LIST_KEYS || kind == MESSAGE_READ_CONFIG);
 }
 

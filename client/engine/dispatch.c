@@ -5,6 +5,7 @@
 #include "client/dap/excuse.h"
 #include "client/engine/engine.h"
 
+#include "client/engine/early_read.h"
 #include "client/engine/key_holds.h"
 #include "core/ablation.h"
 #include "core/base/check.h"
@@ -295,6 +296,8 @@ static void count_moved(struct operation *operation, unsigned member_index, stru
 void dispatch_reply(struct client *client, struct operation *operation, unsigned peer_index, const struct reply *reply,
                     uint64_t now_ns)
 {
+    if (early_read_take_reply(client, operation, peer_index, reply, now_ns))
+        return;
     const int member_index = operation_member_of_peer(client, operation, peer_index);
     if (reply->status == REPLY_DELETED && member_index >= 0) {
         pool_note_copy(client, peer_index, client->map->serial + 1, now_ns);
@@ -318,16 +321,19 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
     if (reply->status == REPLY_HELD) /* The wait is no part of the round, by which pauses are measured. */
         operation->decision.step_ns = operation->ask.members[member_index].posted_ns;
     proceed(client, operation, ask_receive(&operation->ask, now_ns, (unsigned)member_index, reply), now_ns);
-    if (reply->status == REPLY_DENIED)
+    if (reply->status == REPLY_DENIED) {
         dispatch_denied(client, operation, now_ns);
-    else if (reply->status == REPLY_HELD && key_holds_stop(client, operation))
+    } else if (reply->status == REPLY_HELD && key_holds_stop(client, operation)) {
+        operation->outcome.has_yielded = true;
         dispatch_give_up(client, operation, AREG_EBUSY, now_ns);
+    }
 }
 
 void dispatch_resend(struct client *client, unsigned peer_index, uint64_t before_ns)
 {
     for (uint32_t i = 0; i < client->slot_count; i++) {
         struct operation *operation = client->operations[i];
+        early_read_resend(client, operation, peer_index, before_ns);
         const int member_index = operation_member_of_peer(client, operation, peer_index);
         if (member_index < 0)
             continue;
@@ -376,5 +382,5 @@ bool dispatch_next_send(struct client *client, struct operation *operation, uint
         client->counters.bytes_sent += send->request.payload.bytes;
         return true;
     }
-    return false;
+    return early_read_next_send(client, operation, now_ns, send);
 }

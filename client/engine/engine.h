@@ -14,9 +14,12 @@
  *   salvage.c      what a move takes from the survivors during a rescue, and what replaces a lost value
  *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
+ *   early_read.c   reads the predecessor during their first round in a pending configuration
+ *   ballots.c      their ballots and pauses
+ *   bases.c        remembers the values just read or written, on which a write needs no claim
  *   follow_up.c    remembers the handle's own intents, whose next puts need no claim
  *   key_holds.c    asks for holds, and releases them
- *   decision.c     the state of such an operation, and its invariants
+ *   decision.c     the state of such an operation: what it keeps of each step, and its invariants
  *   found.c        what the value that decide.c has found means for the operation
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
@@ -40,6 +43,7 @@
 #define CLIENT_ENGINE_ENGINE_H
 
 #include "client/dap/config.h"
+#include "client/engine/bases.h"
 #include "client/engine/client.h"
 #include "client/engine/decision.h"
 #include "client/engine/directories.h"
@@ -51,6 +55,7 @@
 #include "core/base/random.h"
 #include "core/base/timer_heap.h"
 #include "core/cluster/shard_table.h"
+#include "core/register/key.h"
 
 /* ---------------------------------------------------------------- peers */
 
@@ -99,6 +104,7 @@ struct view {
     uint16_t peers[MEMBER_COUNT_MAX]; /* peer index of each member */
     struct client_peer *all_peers;    /* the client's */
     struct view *successor;           /* pending, one reference; NULL: none is known */
+    uint64_t closed_ns;               /* decided: when an operation has last seen a quorum store that; 0: never */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
     struct voters late;               /* members whose fragment of a large value has come too late */
     uint8_t large_read_count;         /* the last so many values that were read were large; it stops counting early */
@@ -214,6 +220,7 @@ struct seen_tag {
     uint64_t key_hash;
     struct tag tag;
     struct tag version;
+    bool has_lost; /* the handle's last write of the key was stale, or has needed a pause or a hold */
 };
 
 struct listing_page {
@@ -250,6 +257,7 @@ struct operation {
     /* The question that is under way. */
     struct view *view; /* the configuration that is asked; one reference; NULL: it waits for one */
     struct ask ask;
+    struct ask *early_read; /* beside it, in `decision.parent`; NULL: none */
     uint32_t phase;
     uint64_t entered_ns;
     uint64_t hint_ns;  /* when to ask whether the configuration is still in use */
@@ -287,6 +295,7 @@ struct operation {
             bool has_follow_up;
             bool is_conditional;
             bool is_zero_exact;
+            bool is_retried;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
             struct tag tag_floor;    /* the caller's; the new tag will be larger, */
             struct tag newest;       /* and larger than the largest tag seen so far */
@@ -468,9 +477,18 @@ struct client {
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
     struct own_put **own_puts;                 /* likewise; NULL before the first intent */
+    struct bases bases;
 
     struct known_directories directories[HOST_COUNT_MAX]; /* by the host's position in the cluster file */
 };
+
+/** What the handle's last operation on this key has found; zero: unknown. */
+static inline struct seen_tag client_last_seen(const struct client *client, struct slice key)
+{
+    const uint64_t hash = key_hash(key);
+    const struct seen_tag *seen = &client->seen_tags[hash % SEEN_TAG_COUNT];
+    return seen->key_hash == hash ? *seen : (struct seen_tag){0};
+}
 
 /* chain.c */
 void chain_join(struct client *client, struct operation *write);
@@ -532,6 +550,14 @@ struct view *view_ref(struct view *view); /* NULL is allowed, also below */
 void view_unref(struct view *view);
 /** Store `view` in `place`, taking its reference, and release the previous view. */
 void view_set(struct view **place, struct view *view);
+/** The peer's member index; -1: not a member. */
+static inline int view_member_of_peer(const struct client *client, const struct view *view, unsigned peer_index)
+{
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        if (view->peers[i] == peer_index && !peer_is_other(client, view, i))
+            return (int)i;
+    return -1;
+}
 /** The last configuration known to be finalized, lent; NULL: none. */
 struct view *sequence_known(const struct client *client, uint32_t shard);
 /** The same, or else c0 of the cluster file. NULL also if out of memory, or if there are too many hosts. */
@@ -627,10 +653,7 @@ static inline int operation_member_of_peer(const struct client *client, const st
 {
     if (!operation_is_asking(operation) || !operation->ask.config)
         return -1; /* The operation may be waiting before it tries again. */
-    for (unsigned i = 0; i < operation->view->config.member_count; i++)
-        if (operation->view->peers[i] == peer_index && !peer_is_other(client, operation->view, i))
-            return (int)i;
-    return -1;
+    return view_member_of_peer(client, operation->view, peer_index);
 }
 /** The members of operation->view that are not worth waiting for. */
 struct voters operation_absent(struct client *client, const struct operation *operation, uint64_t now_ns);
@@ -704,12 +727,6 @@ void decide_begin_move(struct client *client, struct operation *operation, uint6
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
 /** Take the next step after a reply or a tick, if no later configuration has appeared. */
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
-/**
- * Call this before a get-data in the decided configuration is closed. An abandoned write with damaged fragments seems
- * readable until they are fetched. If the get-data has ruled one out, all further steps fetch, or they would find it
- * again.
- */
-void decide_note_unreadable(struct operation *operation);
 
 /*
  * phases.c, move.c and reconfigure.c each run some kinds of operations, with the same set of functions:

@@ -82,6 +82,11 @@ bool found_is_below_timer(const struct operation *operation)
            tag_compare(tag_max(found_tag(operation), found_floor(operation)), operation->timer_tag) < 0;
 }
 
+bool found_needs_new_version(const struct operation *operation)
+{
+    return tag_compare(found_version(operation), operation->decision.version_floor) < 0;
+}
+
 /* ---------------------------------------------------------------- writes */
 
 /* Whether the register has had no value since it showed this floor tag. `tag` is the one that the write compares. */

@@ -24,6 +24,8 @@ bool found_may_be_empty(const struct operation *operation);
  * effect, until a larger tag is complete (docs/internals/expiry.md, "Timers").
  */
 bool found_is_below_timer(const struct operation *operation);
+/** Whether a rescue has to give the value a new version. */
+bool found_needs_new_version(const struct operation *operation);
 /** Whether a conditional write may replace the value. */
 bool found_matches_base(const struct operation *operation);
 /** The version under which this write has led to the value; zero: it has not, as far as the lineage shows. */

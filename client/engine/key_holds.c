@@ -72,14 +72,20 @@ static bool is_in_the_way(const struct operation *operation)
     return false;
 }
 
-/* A claim that only completes a value changes nothing. A lock that may be stored has to find out whether it is. */
+/* A lock that may be stored has to find out whether it is. Its transaction does that for a direct put that is held. */
+static bool must_find_outcome(const struct operation *operation)
+{
+    return operation->write.may_have_effect && !operation->ask.direct.is_on;
+}
+
+/* A claim that only completes a value changes nothing. */
 static bool passes(const struct operation *operation, uint64_t now_ns)
 {
     if (!operation_is_write(operation) || !operation->decision.will_write || operation->hold.passes)
         return true;
     if (is_held(&operation->ask) && is_in_the_way(operation))
         return true;
-    return operation->hold.yields ? operation->write.may_have_effect : now_ns >= operation->hold.wait_end_ns;
+    return operation->hold.yields ? must_find_outcome(operation) : now_ns >= operation->hold.wait_end_ns;
 }
 
 static bool has_granted(const struct asked_holds *holds, uint64_t id)
@@ -94,7 +100,7 @@ struct key_hold key_holds_field(const struct client *client, const struct operat
                                 uint64_t now_ns)
 {
     const struct hold_use *use = &operation->hold;
-    if (kind == MESSAGE_CLAIM)
+    if (kind == MESSAGE_CLAIM || kind == MESSAGE_DIRECT_PUT)
         return (struct key_hold){.id = !use->id && is_held(&operation->ask) ? WAITER_ID : use->id,
                                  .passes = passes(operation, now_ns),
                                  .waits_for_pause = now_ns < use->pause_end_ns && operation->decision.will_write};
@@ -112,13 +118,13 @@ bool key_holds_stop(const struct client *client, const struct operation *operati
 {
     const struct ask *ask = &operation->ask;
     if (!operation->hold.yields || operation->hold.passes || !operation_is_asking(operation) || !ask->config ||
-        !ask->is_claim || operation->write.may_have_effect)
+        !(ask->is_claim || ask->direct.is_on) || must_find_outcome(operation))
         return false;
     struct voters others = ask->replied;
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (!ask->members[i].is_held && peer_is_reachable(client, operation->view, i))
             voters_add(&others, i);
-    return !ask->dap->is_quorum(ask, others);
+    return ask->is_claim ? !ask->dap->is_quorum(ask, others) : voters_count(others) < ask->config->code.k;
 }
 
 /* ---------------------------------------------------------------- the keys to release */

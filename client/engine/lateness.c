@@ -65,7 +65,7 @@ void lateness_note_put(struct client *client, const struct operation *operation,
 
 void lateness_note_reply(struct lateness *lateness, const struct reply *reply, uint64_t now_ns)
 {
-    if (reply->kind == MESSAGE_PUT_DATA && reply->status == REPLY_OK) {
+    if (message_is_put(reply->kind) && reply->status == REPLY_OK) {
         lateness->owed_ns = 0;
         lateness->is_crowded = reply->is_crowded;
     }
@@ -102,14 +102,28 @@ static bool are_busy(const struct client *client, const struct view *view)
     return !code_is_quorum(view->config.code, QUORUM_WRITE, prompt);
 }
 
-static bool is_lagging(const struct lateness *lateness, const struct ask *ask, unsigned member_index)
+static struct voters find_lagging(const struct client *client, const struct view *view, struct voters absent)
 {
-    /* Silence alone is no sign, because all hosts are silent for a while if they are busy. */
-    if (voters_has(ask->absent, member_index) && late_count_of(lateness, 1) == 1)
-        return true;
-    if (ask->plan.are_hosts_busy)
-        return late_count_of(lateness, LAGGING_WINDOW_BUSY) >= LAGGING_LATE_COUNT_BUSY;
-    return late_count_of(lateness, LAGGING_WINDOW) >= LAGGING_LATE_COUNT;
+    const bool are_hosts_busy = are_busy(client, view);
+    struct voters lagging = {0};
+    for (unsigned i = 0; i < view->config.member_count; i++) {
+        const struct lateness *lateness = &client->peers[view->peers[i]].lateness;
+        const bool is_often_late = are_hosts_busy
+                                       ? late_count_of(lateness, LAGGING_WINDOW_BUSY) >= LAGGING_LATE_COUNT_BUSY
+                                       : late_count_of(lateness, LAGGING_WINDOW) >= LAGGING_LATE_COUNT;
+        /* Silence alone is no sign, because all hosts are silent for a while if they are busy. */
+        if (is_often_late || (voters_has(absent, i) && late_count_of(lateness, 1) == 1))
+            voters_add(&lagging, i);
+    }
+    return lagging;
+}
+
+bool lateness_expects_handoffs(struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    const struct view *view = operation->view;
+    return code_hands_off(view->config.code) &&
+           (voters_count(peer_reachable_members(client, view)) < view->config.member_count ||
+            find_lagging(client, view, operation_absent(client, operation, now_ns)).bits);
 }
 
 /*
@@ -136,9 +150,7 @@ void lateness_advise(const struct client *client, struct operation *operation)
         return;
     const struct view *view = operation->view;
     ask->plan.are_hosts_busy = are_busy(client, view);
-    for (unsigned i = 0; i < view->config.member_count; i++)
-        if (is_lagging(&client->peers[view->peers[i]].lateness, ask, i))
-            voters_add(&ask->plan.lagging, i);
+    ask->plan.lagging = find_lagging(client, view, ask->absent);
     const struct voters awaited = find_awaited(client, view, ask);
     ask->plan.lagging = voters_minus(ask->plan.lagging, awaited);
     ask->plan.are_hosts_busy |= awaited.bits != 0;

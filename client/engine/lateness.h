@@ -28,6 +28,8 @@ struct lateness {
 
 /** After an ask has begun: if it is a put-data with handoffs, tell it which members are lagging, or to be patient. */
 void lateness_advise(const struct client *client, struct operation *operation);
+/** Whether a write in this configuration would send handoffs in its first round, or is likely to need them. */
+bool lateness_expects_handoffs(struct client *client, const struct operation *operation, uint64_t now_ns);
 /** After an ask has handled an event: if that has completed a write with handoffs, judge its members. */
 void lateness_note_put(struct client *client, const struct operation *operation, uint64_t now_ns);
 /** Any reply of the peer, also to an operation that has ended. */

@@ -531,7 +531,7 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         operation_close_ask(client, operation);
         move_begin(client, operation, now_ns);
     } else if (must_read_source_again(operation)) {
-        decide_note_unreadable(operation);
+        decision_note_unreadable(operation);
         operation_close_ask(client, operation);
         move_begin(client, operation, now_ns);
     } else if (ask->config && ask->error == AREG_EBUSY && operation->kind == CLIENT_MOVE &&

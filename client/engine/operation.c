@@ -4,6 +4,7 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/excuse.h"
+#include "client/engine/early_read.h"
 #include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/base/check.h"
@@ -499,6 +500,7 @@ static void release_means(struct operation *operation)
     carried_fini(&operation->carried);
     free(operation->question);
     operation->question = NULL;
+    early_read_drop(operation);
     view_set(&operation->decision.view, NULL);
     view_set(&operation->decision.parent, NULL);
     view_set(&operation->view, NULL);

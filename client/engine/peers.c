@@ -169,9 +169,9 @@ void peer_note_reply(struct client *client, unsigned peer_index, const struct as
     peer_note_heard(client, peer_index);
     const struct ask_member *member = &ask->members[member_index];
     /* These replies do not tell how long a round trip takes: those of puts, which wait for a disk, those of workers,
-     * and those to repeated requests, which may answer either one. */
-    if (ask->kind == ASK_PUT_DATA || ask->kind == ASK_SETTLE || member->sent_count != 1 || member->sent_ns == 0 ||
-        now_ns < member->sent_ns)
+     * those that hosts keep, and those to repeated requests, which may answer either one. */
+    if (ask->kind == ASK_PUT_DATA || ask->kind == ASK_SETTLE || ask->awaits_intent || member->sent_count != 1 ||
+        member->sent_ns == 0 || now_ns < member->sent_ns)
         return;
     const uint64_t sample_ns = now_ns - member->sent_ns;
     if (payload_bytes >= KIB_SAMPLE_BYTES_MIN) {

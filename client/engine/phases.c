@@ -16,6 +16,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define CLOSED_NS UINT64_C(10000000000)
+
 /* ---------------------------------------------------------------- questions */
 
 /* Ask the question of a phase in the present configuration. */
@@ -157,9 +159,18 @@ static void begin(struct client *client, struct operation *operation, enum opera
     operation_enter_or_give_up(client, operation, phase, error, now_ns);
 }
 
+/* A closed configuration would only name its successor. A restore may undo that, so it is asked again in time. */
+static void skip_closed(struct operation *operation, uint64_t now_ns)
+{
+    const struct view *view = operation->view;
+    if (view->closed_ns != 0 && now_ns < view->closed_ns + CLOSED_NS && operation->kind != CLIENT_LIST)
+        view_set(&operation->view, view_ref(view->successor));
+}
+
 void phase_begin(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const enum operation_state phase = first_phase(operation);
+    skip_closed(operation, now_ns);
     if (SWITCHED_OFF(ABLATION_PIGGYBACKED_NEXT) && read_next(client, operation, phase, now_ns) == AREG_OK)
         return;
     begin(client, operation, phase, now_ns);
@@ -390,6 +401,8 @@ static void begin_in_next(struct client *client, struct operation *operation, en
     operation->next = (struct slice){0};
     struct view *view = sequence_successor(client, operation->view, next);
     slice_unref(&next);
+    if (view && phase == OP_DECIDING && view->config.kind >= POOL_DECIDED)
+        operation->view->closed_ns = now_ns;
     if (view)
         begin_in(client, operation, phase, view, now_ns);
     else

@@ -274,6 +274,7 @@ static bool shape_next(void *own, struct submission *submission)
                                         .access = {.value = step->value,
                                                    .least_pool = POOL_DECIDED,
                                                    .is_conditional = step->kind == LOG_STEP_PUT,
+                                                   .is_retried = !tag_is_zero(step->base), /* a head */
                                                    .expected_tag = step->base}};
     return true;
 }

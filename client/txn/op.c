@@ -256,7 +256,7 @@ static enum areg_error note_write(struct txn_op *op, struct txn_item *item, cons
         item->lock = item->action == TXN_LOCK || item->action == TXN_MARK ? TXN_LOCKED : TXN_UNLOCKED;
         item->version = done->version;
     }
-    if (item->action != TXN_LOCK || done->error != AREG_EBUSY || !done->is_decided)
+    if (!done->has_yielded)
         return done->error;
     op->txn->has_met_hold = true;
     return AREG_ESTALE;

@@ -88,6 +88,11 @@ bool code_is_quorum(struct code code, enum quorum quorum, struct voters members)
 struct voters code_least_quorum(struct code code, enum quorum quorum, struct voters members);
 /** Whether a put-data also needs handoffs for the members outside its quorum (core/cluster/handoffs.h). */
 bool code_hands_off(struct code code);
+/** Whether the k members that make a value readable are a majority (docs/internals/protocol.md, "Direct puts"). */
+static inline bool code_takes_direct_puts(struct code code)
+{
+    return 2 * code.k > code.n;
+}
 /** The fewest members that a put-data must reach. */
 unsigned code_quorum(struct code code);
 /** Whether quorums depend only on size: all members hold data, and any code_quorum() of them can read and write. */

@@ -137,6 +137,32 @@ void lineage_init_over_lost(struct lineage *lineage, struct tag version)
     lineage_init_first(lineage, tag_before(version), version);
 }
 
+void lineage_init_brief(struct lineage *lineage, struct slice whole)
+{
+    if (lineage_writer_count(whole) <= 1) {
+        lineage_set(lineage, whole);
+        return;
+    }
+    lineage_init_over_lost(lineage, lineage_version(whole, TAG_ZERO));
+    if (!lineage_has_attributes(whole))
+        return;
+    const struct slice attributes = attributes_of(whole);
+    memcpy(lineage->at + lineage->bytes, attributes.at, attributes.bytes);
+    lineage->bytes += (uint16_t)attributes.bytes;
+    lineage->at[lineage->bytes++] = FIRST_VERSION + 1;
+}
+
+bool lineage_may_be_brief(struct slice lineage)
+{
+    return lineage_writer_count(lineage) == 1 &&
+           tag_equal(tag_after(lineage_horizon(lineage)), lineage_version(lineage, TAG_ZERO));
+}
+
+unsigned lineage_writer_count(struct slice lineage)
+{
+    return lineage.bytes ? (unsigned)tag_count(lineage) - FIRST_VERSION : 0;
+}
+
 static bool is_same_writer(struct tag a, struct tag b)
 {
     return a.w >> TAG_WRITE_COUNT_BITS == b.w >> TAG_WRITE_COUNT_BITS;

@@ -58,6 +58,12 @@ void lineage_init_first(struct lineage *lineage, struct tag horizon, struct tag 
 void lineage_init_over_lost(struct lineage *lineage, struct tag version);
 /** The lineage of a new value. `parent` is that of the value it replaces, whose version is smaller; empty: none. */
 void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag version);
+/** Only the version and the attributes of `whole`, for a reader. It looks like the lineage over a lost value. */
+void lineage_init_brief(struct lineage *lineage, struct slice whole);
+/** Whether lineage_init_brief() may have made this one. */
+bool lineage_may_be_brief(struct slice lineage);
+/** How many handles it lists. */
+unsigned lineage_writer_count(struct slice lineage);
 /** Whether only writes of the handle that has made `lineage` lie between the value of `former` and its own. */
 bool lineage_follows(struct slice lineage, struct slice former);
 /** Give its attributes to a lineage that one of the functions above has just made. */

@@ -2,6 +2,11 @@
 
 #include "core/base/check.h"
 
+struct tag tag_after(struct tag tag)
+{
+    return (struct tag){tag.z + (tag.w == UINT64_MAX), tag.w + 1};
+}
+
 struct tag tag_before(struct tag tag)
 {
     return (struct tag){tag.z - (tag.w == 0), tag.w - 1};

@@ -44,6 +44,8 @@ static inline struct tag tag_max(struct tag a, struct tag b)
 
 /** The largest tag below this one, which must not be zero. */
 struct tag tag_before(struct tag tag);
+/** The next larger tag. */
+struct tag tag_after(struct tag tag);
 
 /** Generates the `w` of each write of one handle. */
 struct tag_source {

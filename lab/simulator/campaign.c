@@ -230,6 +230,9 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     result->sum.virtual_ns += report->virtual_ns;
     result->sum.rebuilt_count += report->rebuilt_count;
     result->sum.late_read_count += report->late_read_count;
+    result->sum.kept_read_count += report->kept_read_count;
+    result->sum.direct_taken_count += report->direct_taken_count;
+    result->sum.direct_declined_count += report->direct_declined_count;
     result->sum.handoff_count += report->handoff_count;
     add_counters(&result->sum.reads, &report->reads, sizeof report->reads);
     add_counters(&result->sum.writes, &report->writes, sizeof report->writes);

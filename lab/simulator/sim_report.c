@@ -236,6 +236,11 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
     if (report->late_read_count > 0)
         fprintf(to, "readers   late replies %" PRIu64 "\n", report->late_read_count);
+    if (report->kept_read_count > 0)
+        fprintf(to, "intents   reads kept by hosts %" PRIu64 "\n", report->kept_read_count);
+    if (report->direct_taken_count + report->direct_declined_count > 0)
+        fprintf(to, "direct    puts taken by members %" PRIu64 ", declined %" PRIu64 "\n", report->direct_taken_count,
+                report->direct_declined_count);
     if (report->handoff_count > 0)
         fprintf(to, "handoffs  stored %" PRIu64 "\n", report->handoff_count);
     if (copies->fenced + copies->unnoticed > 0)

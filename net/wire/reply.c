@@ -73,8 +73,15 @@ static void put_entries(struct bytes_writer *writer, const void *message)
 {
     const struct data_reply *data = data_of(message);
     field_put_array(writer, data->entry_count);
-    for (unsigned i = 0; i < data->entry_count; i++)
-        entry_put(writer, &data->entries[i]);
+    for (unsigned i = 0; i < data->entry_count; i++) {
+        struct entry entry = data->entries[i];
+        struct lineage brief;
+        if (((const struct reply *)message)->is_brief) {
+            lineage_init_brief(&brief, entry.lineage);
+            entry.lineage = lineage_slice(&brief);
+        }
+        entry_put(writer, &entry);
+    }
 }
 
 static void get_entries(struct field_reader *reader, void *message)
@@ -229,6 +236,7 @@ struct reply_kind {
 
 /* Rows that several kinds have. */
 #define CEILING OPTIONAL(ceiling_z, "the ceiling is out of range", .max = TAG_Z_MAX - 1)
+#define OFFERS_DIRECT OPTIONAL(offers_direct, "`offers direct` is not a boolean")
 #define RUN OPTIONAL(run, "the run is not a number")
 #define VOTE                                                                                                           \
     FIELD(consensus.is_granted, "`is granted` is not a boolean"),                                                      \
@@ -253,6 +261,13 @@ static const struct body_field data_body[] = {
     OPTIONAL_CODEC(handoffs),
     JOINED(data.handoff.bits, "the position is not a 32-bit number"),
     DETAIL(data.handoff_checksum, "the checksum is not a 32-bit number"),
+    OFFERS_DIRECT,
+    {0}};
+
+static const struct body_field put_body[] = {
+    OPTIONAL(handoffs.bits, "handoffs are not a 32-bit number"),
+    OPTIONAL(is_crowded, "`is crowded` is not a boolean"),
+    OFFERS_DIRECT,
     {0}};
 
 /* The formats of the OK replies that have a body or a payload. A HINT can have no body: see disguise_stand_in(). */
@@ -273,9 +288,8 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(tag.newest, "the newest tag is malformed"),
         FIELD(tag.is_full, "`is full` is not a boolean"))},
     [MESSAGE_GET_DATA] = {.problem = data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .body = data_body},
-    [MESSAGE_PUT_DATA] = {.body = BODY(
-        OPTIONAL(handoffs.bits, "handoffs are not a 32-bit number"),
-        OPTIONAL(is_crowded, "`is crowded` is not a boolean"))},
+    [MESSAGE_PUT_DATA] = {.body = put_body},
+    [MESSAGE_DIRECT_PUT] = {.body = put_body},
     [MESSAGE_LIST_KEYS] = {.body = BODY(
         FIELD(keys.has_more, "`has more` is not a boolean")),
         SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .after_seal = BODY(

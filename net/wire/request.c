@@ -38,6 +38,12 @@ static const char *put_data_problem(const struct request *request)
     return entry_problem(&request->put_data.entry);
 }
 
+static const char *direct_put_problem(const struct request *request)
+{
+    const struct put_data *put = &request->put_data;
+    return tag_compare(put->base, put->entry.tag) < 0 ? entry_problem(&put->entry) : "a put is not above its base";
+}
+
 static const char *claim_problem(const struct request *request)
 {
     const struct tag ballot = request->claim.ballot;
@@ -169,6 +175,10 @@ struct request_kind {
 #define MAY_EXCEED_QUOTA OPTIONAL(may_exceed_quota, "`may exceed quota` is not a boolean")
 #define DUE_MS OPTIONAL(due_ms, "the deadline is not a 32-bit number")
 #define HOLD_ID OPTIONAL(hold.id, "the id of a hold is not a number")
+#define HOLD_OF_WRITE                                                                                                  \
+    HOLD_ID,                                                                                                           \
+    JOINED(hold.passes, "`passes` is not a boolean"),                                                                  \
+    DETAIL(hold.waits_for_pause, "`waits for pause` is not a boolean")
 
 /* The kinds that have a body, a descriptor or a payload. */
 static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
@@ -188,7 +198,9 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
         DETAIL(hold.age_ms, "the age in a hold is not a 32-bit number"),
         DETAIL(hold.time_ms, "the time of a hold is not a 32-bit number"),
         DETAIL(hold.has_others, "`has others` is not a boolean"),
-        OPTIONAL(get_data.handoff.bits, "the wanted handoff is not a 32-bit number"))},
+        OPTIONAL(get_data.handoff.bits, "the wanted handoff is not a 32-bit number"),
+        OPTIONAL(get_data.is_brief, "`is brief` is not a boolean"),
+        OPTIONAL(get_data.awaits_intent, "`awaits intent` is not a boolean"))},
     [MESSAGE_PUT_DATA] = {.problem = put_data_problem, .payload_bytes_max = AREG_VALUE_BYTES_MAX, .body = BODY(
         FIELD(put_data.entry, NULL),
         FIELD(put_data.dead_min, "the smallest dead tag is malformed", .applies = is_decided_put),
@@ -237,9 +249,13 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
         MAY_EXCEED_QUOTA,
         DUE_MS,
         OPTIONAL(claim.is_open, "`is open` is not a boolean"),
-        HOLD_ID,
-        JOINED(hold.passes, "`passes` is not a boolean"),
-        DETAIL(hold.waits_for_pause, "`waits for pause` is not a boolean"))},
+        HOLD_OF_WRITE)},
+    [MESSAGE_DIRECT_PUT] = {.problem = direct_put_problem, .payload_bytes_max = DIRECT_VALUE_BYTES_MAX, .body = BODY(
+        FIELD(put_data.entry, NULL),
+        FIELD(put_data.base, "the base of a put is malformed"),
+        MAY_EXCEED_QUOTA,
+        DUE_MS,
+        HOLD_OF_WRITE)},
     [MESSAGE_SETTLE] = {.problem = settle_problem, .body = BODY(
         FIELD(settle.goal, "the goal of a settle is invalid", .max = SETTLE_VALUE),
         FIELD(settle.config_index, "the configuration's index is not a 32-bit number"),

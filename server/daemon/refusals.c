@@ -72,6 +72,7 @@ static const char *deed_of(enum message_kind kind)
         return "read";
     case MESSAGE_GET_TAG:
     case MESSAGE_PUT_DATA:
+    case MESSAGE_DIRECT_PUT:
     case MESSAGE_CONFIRM:
     case MESSAGE_CLAIM:
         return "write";

@@ -98,6 +98,7 @@ static void begin_turn(struct service *service)
     service->read_bytes = 0;
     service->prompt_get_count = 0;
     service_answer_fetched(service);
+    service_answer_kept(service);
 }
 
 /** Returns whether parked reads may be left for the next turn. */
@@ -124,25 +125,11 @@ static bool has_timer(struct service *service)
 }
 
 /**
- * On the writer's thread, after a commit. If the network thread sleeps, it has no snapshot open, and the writer sends
- * the replies in its place. It is still woken if it has to stop, or to go on for peers that wait.
+ * On the thread of a reader that has finished a read, or of the writer. If the network thread sleeps, it has no
+ * snapshot open, and this thread sends the replies in its place. It is still woken if it has to stop, or to go on for
+ * peers that wait.
  */
-static void send_written(void *arg)
-{
-    struct service *service = arg;
-    bool must_wake = true;
-    if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
-        service->now_ns = clock_now_ns();
-        send_replies(service);
-        must_wake = has_timer(service);
-        tcp_server_give_back(service->server);
-    }
-    if (must_wake)
-        tcp_server_wake(service->server);
-}
-
-/** The same on the thread of a reader, which has finished a read. It also gives the readers their next ones. */
-static void send_fetched(void *arg)
+static void send_finished(void *arg)
 {
     struct service *service = arg;
     bool must_wake = true;
@@ -153,6 +140,14 @@ static void send_fetched(void *arg)
     }
     if (must_wake)
         tcp_server_wake(service->server);
+}
+
+/** On the writer's thread, after a commit. */
+static void send_written(void *arg)
+{
+    struct service *service = arg;
+    atomic_store(&service->has_committed, true);
+    send_finished(service);
 }
 
 /* ---------------------------------------------------------------- other threads */
@@ -464,7 +459,7 @@ static void wait_for_packets(struct service *service)
     if (pause_ns > 0)
         nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
     const int wait_ms = peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1;
-    tcp_server_wait(service->server, watch_driver_wait_ms(&service->watches, wait_ms));
+    tcp_server_wait(service->server, service_kept_wait_ms(service, watch_driver_wait_ms(&service->watches, wait_ms)));
 }
 
 static void *run(void *arg)
@@ -486,6 +481,7 @@ static void *run(void *arg)
 static void free_parts(struct service *service, uint32_t linger_ms)
 {
     readers_stop(service->readers);
+    service_drop_kept(service);
     heartbeat_driver_destroy(service->heartbeat);
     task_runner_stop(service->runner);
     if (service->runner)
@@ -550,7 +546,7 @@ static enum areg_error start(struct service *service, const char *address, char 
     if (!service->done || !service->peers || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     service->watches = (struct watch_driver){service->host, service->peers, .heartbeat = service->heartbeat};
-    const struct readers_options readers = {service->host, (unsigned)settings.reader_count, send_fetched, service};
+    const struct readers_options readers = {service->host, (unsigned)settings.reader_count, send_finished, service};
     if (!watch_driver_init(&service->watches) || readers_start(&service->readers, &readers) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {

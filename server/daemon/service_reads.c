@@ -1,12 +1,16 @@
 #include "server/daemon/service_reads.h"
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "core/base/time_units.h"
 #include "core/os/clock.h"
 
 /* A turn ends after this many bytes of fragments, or this time. */
 enum { READ_BYTES_PER_TURN = 1 << 20 };
 #define TURN_NS_MAX (20 * MS)
+
+/* Each commit costs a look-up for each kept read. Further reads are answered at once, and their clients poll. */
+enum { KEPT_COUNT_MAX = 256 };
 
 /* By then the client has mostly given up, or got the value from other hosts. If not, it asks again. */
 #define QUEUED_NS_MAX (10 * SECOND)
@@ -94,6 +98,8 @@ static enum areg_error read_store(struct service *service, const struct request 
         return error ? error : service_answer_status(service, service->txn, request, reply);
     /* A page of keys leaves out a value that is not at hand, so it takes what the cache has. */
     fetch->cached_bytes_max = request->kind == MESSAGE_GET_DATA ? cached_bytes_max(service) : UINT32_MAX;
+    if (request->kind == MESSAGE_GET_DATA)
+        replica_look_for_room(service->host->replica, service->txn, service->now_ns);
     store_defer_reads(service->txn, fetch);
     error = replica_read(service->host->replica, service->txn, request, reply);
     store_defer_reads(service->txn, NULL);
@@ -182,10 +188,30 @@ static bool must_await_memory(const struct service *service, const struct peer *
     return has_fragment && (peers_have_parked(service->peers) || !peers_have_room(service->peers, from));
 }
 
+static bool must_keep(struct service *service, const struct request *request)
+{
+    return request->kind == MESSAGE_GET_DATA && request->get_data.awaits_intent && !service_index_is_cold(service) &&
+           service_open_snapshot(service) == AREG_OK && replica_keeps_read(service->txn, request);
+}
+
+static void keep(struct service *service, struct peer *from, const struct request *request)
+{
+    struct parked_read *read = parked_read_create(from, service->packet.header, request, service->now_ns);
+    if (!read)
+        return;
+    struct parked_read **link = &service->kept;
+    while (*link)
+        link = &(*link)->next;
+    *link = read;
+    service->kept_count++;
+}
+
 void service_take_read(struct service *service, struct peer *from, const struct request *request)
 {
     struct fragment_fetch fetch = {0};
-    if (service_index_is_cold(service) && replica_reads_registers(request))
+    if (service->kept_count < KEPT_COUNT_MAX && must_keep(service, request))
+        keep(service, from, request);
+    else if (service_index_is_cold(service) && replica_reads_registers(request))
         park(service, from, request, warming_queue_for(request), &fetch);
     else if (must_await_memory(service, from, request))
         park(service, from, request, PARK_MEMORY, &fetch);
@@ -230,6 +256,47 @@ void service_answer_fetched(struct service *service)
         note_faults(service, read->has_faulted);
         read->has_faulted = false;
         answer_late(service, read);
+    }
+}
+
+static uint64_t end_of_wait_ns(const struct parked_read *read)
+{
+    return read->arrived_ns + INTENT_WAIT_MS * MS;
+}
+
+void service_answer_kept(struct service *service)
+{
+    const bool has_news = atomic_exchange(&service->has_committed, false);
+    for (struct parked_read **link = &service->kept, *read; (read = *link);) {
+        const bool is_over = service->now_ns >= end_of_wait_ns(read);
+        if (!is_over && !has_news)
+            break;
+        if (!is_over && must_keep(service, &read->request)) {
+            link = &read->next;
+            continue;
+        }
+        *link = read->next;
+        service->kept_count--;
+        read->arrived_ns = service->now_ns; /* The wait is no latency of the host. */
+        read->queue = PARK_INDEX_READER;    /* It has not had its turn for memory. */
+        answer_late(service, read);
+    }
+}
+
+int service_kept_wait_ms(const struct service *service, int wait_ms)
+{
+    if (!service->kept)
+        return wait_ms;
+    const uint64_t end_ns = end_of_wait_ns(service->kept);
+    const int left_ms = (int)((end_ns - u64_min(end_ns, clock_now_ns()) + MS - 1) / MS);
+    return wait_ms >= 0 && wait_ms < left_ms ? wait_ms : left_ms;
+}
+
+void service_drop_kept(struct service *service)
+{
+    for (struct parked_read *read; (read = service->kept);) {
+        service->kept = read->next;
+        parked_read_destroy(read);
     }
 }
 

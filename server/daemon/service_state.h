@@ -49,8 +49,11 @@ struct service {
     uint64_t fault_look_ns;
     uint64_t recent_fault_count; /* see service_index_is_cold() */
     uint64_t cold_until_ns;
-    struct packet packet; /* the packet being handled */
-    bool sender_is_admin; /* of that packet; others may be limited to some keys */
+    struct parked_read *kept; /* reads that wait for the end of an intent, oldest first */
+    unsigned kept_count;
+    atomic_bool has_committed; /* since these were last looked at */
+    struct packet packet;      /* the packet being handled */
+    bool sender_is_admin;      /* of that packet; others may be limited to some keys */
     unsigned mutating_count;
     struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
 };

@@ -57,7 +57,7 @@ static bool is_value(const struct request *request)
         return !(request->adopt.entry.flags & ENTRY_TOMBSTONE);
     if (request->kind == MESSAGE_MEND)
         return !(request->mend.entry.flags & ENTRY_TOMBSTONE);
-    return request->kind == MESSAGE_PUT_DATA && !(request->put_data.entry.flags & ENTRY_TOMBSTONE);
+    return message_is_put(request->kind) && !(request->put_data.entry.flags & ENTRY_TOMBSTONE);
 }
 
 /** Refusing a put's claim lets the write fail without effect, and leaves the remaining room to deletes. */

@@ -79,6 +79,19 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
     return PLANTED(PLANT_CLAIM_FORGOTTEN) ? AREG_OK : store_register_put(seat->txn, seat->slot, request->key, &held);
 }
 
+/*
+ * The test of a claim, for a put that has none. A repeated request passes again. The promise is compared with the
+ * base only for fairness: a rival keeps the claim that it has got.
+ */
+static bool passes_direct_test(const struct seat *seat, const struct put_data *put, struct stored_register *held)
+{
+    if (list_find(held, put->entry.tag) || PLANTED(PLANT_DIRECT_OVER_NEWER))
+        return true;
+    const struct tag promised = claim_promised(seat, held);
+    return tag_compare(list_newest(held), put->base) <= 0 &&
+           (tag_compare(promised, put->base) <= 0 || tag_is_floor(promised));
+}
+
 enum areg_error claim_guard_put(const struct seat *seat, const struct request *request, struct reply *reply)
 {
     const struct tag tag = request->put_data.entry.tag;
@@ -93,5 +106,9 @@ enum areg_error claim_guard_put(const struct seat *seat, const struct request *r
         return AREG_OK;
     if (is_closed(reply) || (tag_compare(tag, claim_promised(seat, &held)) < 0 && !is_exempt))
         reply->status = REPLY_OVERTAKEN;
+    if (request->kind == MESSAGE_DIRECT_PUT && !passes_direct_test(seat, &request->put_data, &held)) {
+        reply->status = REPLY_OVERTAKEN;
+        reply->needs_no_flush = true;
+    }
     return AREG_OK;
 }

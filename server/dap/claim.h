@@ -18,7 +18,7 @@ struct tag claim_choose(const struct claim *claim, const struct data_reply *show
  */
 enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply,
                               struct tag *ballot) MUST_USE;
-/** Set `reply->status` to REPLY_OVERTAKEN if this put-data must not be stored. */
+/** Set `reply->status` to REPLY_OVERTAKEN if this put must not be stored, also by the test of a direct put. */
 enum areg_error claim_guard_put(const struct seat *seat, const struct request *request, struct reply *reply) MUST_USE;
 
 #endif

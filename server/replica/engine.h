@@ -96,6 +96,8 @@ struct replica {
     struct promises promises;
     struct bounds bounds;
     struct key_holds holds;
+    atomic_bool has_direct_room; /* see direct.h */
+    uint64_t room_look_ns;       /* the reading thread's: when it has last set that */
     struct suspects suspects;
     struct hint_feed hints;
     struct running_time time;

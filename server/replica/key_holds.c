@@ -42,6 +42,12 @@ void key_holds_fini(struct key_holds *holds)
         slice_unref(&holds->pauses[i].prefix);
 }
 
+/* A direct put stands for its own claim. */
+static bool is_claim(const struct request *request)
+{
+    return request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_DIRECT_PUT;
+}
+
 /* ---------------------------------------------------------------- the pause */
 
 /* After its end, writers get as much time as a pause has taken. */
@@ -98,8 +104,7 @@ static void take_watch(struct key_holds *holds, uint64_t now_ns, const struct ma
 
 static bool is_paused(const struct key_holds *holds, uint64_t now_ns, const struct request *request)
 {
-    if (now_ns >= holds->unpaused_ns || request->kind != MESSAGE_CLAIM ||
-        (request->hold.passes && !request->hold.waits_for_pause))
+    if (now_ns >= holds->unpaused_ns || !is_claim(request) || (request->hold.passes && !request->hold.waits_for_pause))
         return false;
     for (const struct pause *pause = holds->pauses; pause < holds->pauses + POOL_COUNT_MAX; pause++)
         if (now_ns < pause->end_ns && request->shard - pause->shard_first < pause->shard_count)
@@ -238,7 +243,7 @@ static bool ask(struct key_holds *holds, uint64_t now_ns, const struct pool *poo
  */
 static bool is_of_old_client(struct key_holds *holds, const struct request *request)
 {
-    if (request->hold.id)
+    if (request->hold.id || request->kind != MESSAGE_CLAIM)
         return false;
     const struct tag ballot = request->claim.ballot;
     const uint64_t digest = (key_hash(request->key) + ballot.w) * 31 + ballot.z + request->phase;
@@ -254,6 +259,10 @@ static bool claim(struct held_key *held, uint64_t now_ns, const struct request *
         held->next.id = 0;
     if (!held->holder.id)
         return true;
+    if (request->hold.id == held->holder.id && request->kind == MESSAGE_DIRECT_PUT) {
+        end_hold(held, now_ns);
+        return true;
+    }
     if (request->hold.id == held->holder.id)
         held->w = request->claim.ballot.w;
     else if (!request->hold.passes && !held->denied_ns)
@@ -282,11 +291,10 @@ bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct map 
             map && request->shard != MAP_SHARD ? map_pool_of_shard(map, request->shard) : NULL;
         return !pool || ask(holds, now_ns, &pool->pool, request);
     }
-    if (now_ns >= holds->idle_ns ||
-        !(is_about_hold || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA))
+    if (now_ns >= holds->idle_ns || !(is_about_hold || is_claim(request) || request->kind == MESSAGE_PUT_DATA))
         return true;
     struct held_key *held = find(holds, now_ns, request);
-    if (held && request->kind == MESSAGE_CLAIM)
+    if (held && is_claim(request))
         return claim(held, now_ns, request) || is_of_old_client(holds, request);
     if (held && is_about_hold)
         release(held, now_ns, request->hold.id);

@@ -8,6 +8,7 @@
 #include "server/dap/history.h"
 #include "server/dap/list.h"
 #include "server/dap/transfer.h"
+#include "server/replica/direct.h"
 #include "server/replica/engine.h"
 #include "server/replica/keep.h"
 #include "server/replica/registration.h"
@@ -133,7 +134,7 @@ void reply_begin(const struct request *request, struct reply *reply)
     reply->fence = FENCE_NONE;
     reply->next = (struct link){0};
     reply->ceiling_z = 0;
-    reply->is_crowded = reply->needs_no_flush = false;
+    reply->is_crowded = reply->needs_no_flush = reply->offers_direct = reply->is_brief = false;
     reply->late_slot = 0;
     reply->payload = (struct slice){0};
 }
@@ -235,6 +236,8 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
         error = membership->answer->get_data(&seat, request->key, &request->get_data, &reply->data, &reply->payload);
         if (error == AREG_OK)
             count_damage(replica, &reply->data);
+        reply->is_brief = request->get_data.is_brief;
+        reply->offers_direct = direct_is_offered(replica, seat.config);
         return refuse_if_corrupt(error, reply);
     case MESSAGE_LIST_KEYS:
         reply->ceiling_z = ceilings_shown_z(membership);
@@ -338,7 +341,8 @@ static enum areg_error put_data(struct replica *replica, struct membership *memb
     if (error != AREG_OK || refuse_if_unknown(entry->lineage, reply))
         return error;
     if (!lineage_fits(&membership->config, entry->lineage) || !handoff_cut(&seat, request, &fragments) ||
-        (has_own && !membership->answer->fragment_fits(&seat, entry, fragments.own))) {
+        (has_own && !membership->answer->fragment_fits(&seat, entry, fragments.own)) ||
+        (request->kind == MESSAGE_DIRECT_PUT && !direct_fits(&membership->config, entry))) {
         replica->counters->uncommitted.invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
@@ -366,6 +370,7 @@ static enum areg_error put_data(struct replica *replica, struct membership *memb
     else if (request->put_data.handoffs.positions.bits)
         upkeep_report_early_handoff(replica, membership, now_ns);
     claims_note_stored(replica, &seat, request->key);
+    reply->offers_direct = direct_is_offered_after_put(replica, &seat);
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;
     replica->counters->uncommitted.puts_stale += effect.is_stale;
@@ -459,6 +464,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         return error;
     switch (request->kind) {
     case MESSAGE_PUT_DATA:
+    case MESSAGE_DIRECT_PUT:
         error = refuse_if_corrupt(put_data(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_CLAIM:

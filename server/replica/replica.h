@@ -74,6 +74,14 @@ bool replica_reads_registers(const struct request *request);
 /** Any thread: look at these registers, so that their pages of the index enter the page cache. */
 void replica_warm(const struct replica *replica, struct store *store, const struct request *request);
 
+/** The reading thread calls this before a GET_DATA, whose reply offers direct puts only while there is room. */
+void replica_look_for_room(struct replica *replica, struct store_txn *txn, uint64_t now_ns);
+/**
+ * Whether the reading thread should keep this request, and look again after the next commit: it waits for the end of an
+ * intent. After INTENT_WAIT_MS it is answered anyway.
+ */
+bool replica_keeps_read(struct store_txn *txn, const struct request *request);
+
 /** The reading thread shows each permitted request to this first. True: answer it with REPLY_HELD, and drop it. */
 bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct grant *sender,
                      const struct request *request);

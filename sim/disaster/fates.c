@@ -221,7 +221,7 @@ static void watch_new_version(struct sim *sim, uint32_t key_index)
 void fates_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
     const bool has_disaster = sim->options.has_disaster || sim->options.has_map_disaster;
-    if ((request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_ADOPT) || request->shard == MAP_SHARD ||
+    if ((!message_is_put(request->kind) && request->kind != MESSAGE_ADOPT) || request->shard == MAP_SHARD ||
         (!has_disaster && sim->losses.lapse == LAPSE_NONE))
         return;
     const struct entry *entry = request->kind == MESSAGE_ADOPT ? &request->adopt.entry : &request->put_data.entry;

@@ -251,7 +251,7 @@ void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled)
 
 void losses_watch_request(struct sim *sim, const struct request *request)
 {
-    if (!sim->losses.has_struck || (request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CONFIRM))
+    if (!sim->losses.has_struck || (!message_is_put(request->kind) && request->kind != MESSAGE_CONFIRM))
         return;
     const uint32_t key_index = host_key_index(sim, request->key);
     const struct entry *entry = &request->put_data.entry;

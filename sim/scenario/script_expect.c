@@ -154,7 +154,7 @@ static bool parse_expect_hosts(struct script_reader *reader, struct step *step)
 static bool is_of_messages(const struct script_reader *reader)
 {
     const char *after = reader->word_count > reader->at + 1 ? reader->words[reader->at + 1] : "";
-    for (unsigned i = 0; i <= MESSAGE_REGISTER; i++) {
+    for (unsigned i = 0; i <= MESSAGE_KIND_MAX; i++) {
         const char *name = message_row((enum message_kind)i).name;
         if (name && strcmp(after, name) == 0)
             return true;

@@ -274,7 +274,7 @@ void study_note_request(uint32_t client_index, const struct request *request, vo
         return;
     slot->op.payload_bytes_sent += request->payload.bytes;
     const bool is_about_data =
-        request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_GET_DATA || request->kind == MESSAGE_PUT_DATA;
+        request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_GET_DATA || message_is_put(request->kind);
     if (!is_about_data || config_id_equal(request->config, slot->last_config))
         return;
     const struct config_id none = {{0}};

@@ -103,7 +103,7 @@ static const struct entry *entry_of(const struct request *request)
 {
     if (request->kind == MESSAGE_ADOPT)
         return &request->adopt.entry;
-    return request->kind == MESSAGE_PUT_DATA ? &request->put_data.entry : NULL;
+    return message_is_put(request->kind) ? &request->put_data.entry : NULL;
 }
 
 /* The first operation that sends a version is its write. */
@@ -211,7 +211,7 @@ static struct shadow *shadow_for(struct sim *sim, uint32_t host_index, const str
 static bool is_accepted(const struct host_job_item *item)
 {
     const enum message_kind kind = item->request.kind;
-    return item->status == REPLY_OK && (kind == MESSAGE_PUT_DATA || (kind == MESSAGE_ADOPT && item->is_granted));
+    return item->status == REPLY_OK && (message_is_put(kind) || (kind == MESSAGE_ADOPT && item->is_granted));
 }
 
 struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const struct request *request)

@@ -33,7 +33,7 @@ bool listings_loses(struct sim *sim, uint32_t client_index, uint32_t host_index,
 {
     struct sim_lister *lister = sim->lister;
     const bool is_lost =
-        lister && client_index == 0 && request->kind == MESSAGE_PUT_DATA && (lister->deaf_hosts >> host_index % 64 & 1);
+        lister && client_index == 0 && message_is_put(request->kind) && (lister->deaf_hosts >> host_index % 64 & 1);
     if (is_lost)
         lister->has_lost = true;
     return is_lost;

@@ -43,7 +43,7 @@ void maps_sent(struct sim *sim, const struct request *request)
     struct sim_maps *maps = &sim->maps;
     const struct entry *entry = &request->put_data.entry;
     struct map *map;
-    if (request->kind != MESSAGE_PUT_DATA || !maps_is_register(request) || find_sent(maps, entry->value_digest))
+    if (!message_is_put(request->kind) || !maps_is_register(request) || find_sent(maps, entry->value_digest))
         return;
     if (request->payload.bytes < entry->value_bytes ||
         map_decode(slice_borrow(request->payload.at, entry->value_bytes), &map) != AREG_OK) {
@@ -59,7 +59,7 @@ void maps_handled(struct sim *sim, const struct sim_caller *from, const struct r
 {
     const struct sim_host *host = &sim->hosts[from->host_index];
     const bool is_vote = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;
-    const bool is_write = request->kind == MESSAGE_PUT_DATA || request->kind == MESSAGE_CLAIM;
+    const bool is_write = message_is_put(request->kind) || request->kind == MESSAGE_CLAIM;
     if (is_vote && reply->status == REPLY_OK && reply->consensus.is_granted &&
         request->map_serial < host->snapshot->map->serial)
         broken(sim, "serial", "host %s stores map %llu, but votes for a plan of map %llu", host->id.text,

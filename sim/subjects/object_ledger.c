@@ -261,7 +261,7 @@ static bool may_give_up(struct sim *sim, uint32_t number, const struct object_re
 void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
     struct object_ledger *ledger = sim->objects;
-    if (!ledger || (request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_ADOPT))
+    if (!ledger || (!message_is_put(request->kind) && request->kind != MESSAGE_ADOPT))
         return;
     const struct entry *entry = request->kind == MESSAGE_ADOPT ? &request->adopt.entry : &request->put_data.entry;
     struct object_ballot sent = {.number = sequence_find(sim, request->config),

@@ -423,7 +423,7 @@ uint64_t objects_strike(struct sim *sim, struct sim_call *call)
 bool objects_loses(const struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const struct entry *entry = &request->put_data.entry;
-    if (!sim->objects || !((const struct objects *)sim->objects)->has_gaps || request->kind != MESSAGE_PUT_DATA ||
+    if (!sim->objects || !((const struct objects *)sim->objects)->has_gaps || !message_is_put(request->kind) ||
         sim->nemesis.is_over || !fault_is_on(sim, FAULT_LOSS))
         return false;
     const struct sim_config *config = sim->configs[sequence_find(sim, request->config)];

@@ -10,7 +10,7 @@ enum {
     ALL_KEYS = (1 << SIM_TXN_KEY_COUNT) - 1,
     REQUEST_COUNT_MAX = 10000,
     REQUEST_DIGITS = 5,
-    INTENT_WAIT_MS = 30000, /* X4 */
+    LOCKED_MS_MAX = 30000, /* X4 */
     STRIKE_PERMYRIAD_MIN = 100,
     STRIKE_PERMYRIAD_MAX = 1600,
 };
@@ -554,7 +554,7 @@ static void run_in_time(struct sim *sim, uint32_t client_index, struct txn_plan 
 {
     if (sim->is_broken)
         return;
-    plan.timeout_ms = INTENT_WAIT_MS * (sim->report->fault_counts[FAULT_CLOCK] ? 2 : 1);
+    plan.timeout_ms = LOCKED_MS_MAX * (sim->report->fault_counts[FAULT_CLOCK] ? 2 : 1);
     transactions_begin(sim, client_index, &plan);
     sim_await_ends(sim, "on the keys of transactions");
     const enum areg_error error = transactions_outcome(sim, client_index);

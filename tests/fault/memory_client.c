@@ -27,7 +27,7 @@ static unsigned put_hosts; /* that put-data gets through to */
 
 static bool lets_through(unsigned host_index, const struct request *request)
 {
-    return request->kind != MESSAGE_PUT_DATA || (put_hosts >> host_index & 1);
+    return !message_is_put(request->kind) || (put_hosts >> host_index & 1);
 }
 
 /* The hosts always have memory. */

@@ -21,10 +21,10 @@ static void check_promises(const struct request *request)
     CHECK(request->descriptor.bytes <= CONFIG_ENCODED_BYTES_MAX);
     CHECK(kind == MESSAGE_TRANSFER || (request->descriptor.bytes > 0) == has_descriptor);
     CHECK(request->payload.bytes == 0 ||
-          ((kind == MESSAGE_PUT_DATA || kind == MESSAGE_ALLOW || kind == MESSAGE_WRITE_HISTORY ||
+          ((message_is_put(kind) || kind == MESSAGE_ALLOW || kind == MESSAGE_WRITE_HISTORY ||
             kind == MESSAGE_WRITE_MAP || kind == MESSAGE_WRITE_SETTINGS || kind == MESSAGE_TRANSFER) &&
            request->payload.owner));
-    if (kind == MESSAGE_PUT_DATA) {
+    if (message_is_put(kind)) {
         CHECK(!tag_is_zero(request->put_data.entry.tag));
         CHECK(request->put_data.entry.value_bytes <= AREG_VALUE_BYTES_MAX);
         CHECK(request->put_data.entry.flags <= ENTRY_FLAGS_ALL);

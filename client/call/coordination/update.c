@@ -139,6 +139,7 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
                                  .access.is_unlocking = kind == CLIENT_PUT && may_exceed_quota(machine),
                                  .access.is_conditional = true,
                                  .access.expected_tag = machine->update.read_tag,
+                                 .access.is_retried = true,
                                  .access.is_zero_exact = true, /* or a token could be given out twice */
                                  .deadline_ns = machine->is_canceled ? 0 : machine->wait_end_ns};
     machine->step.needs_turn = true;

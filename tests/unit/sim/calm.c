@@ -172,7 +172,8 @@ static bool is_held(const struct transit *transit, void *arg)
 {
     const struct calm_holds *holds = arg;
     const uint32_t *hosts = transit->to_host ? holds->requests : holds->replies;
-    return transit->client_index == 0 && (hosts[transit->kind] >> transit->host_index & 1);
+    const enum message_kind kind = message_is_put(transit->kind) ? MESSAGE_PUT_DATA : transit->kind;
+    return transit->client_index == 0 && (hosts[kind] >> transit->host_index & 1);
 }
 
 static void listen_to_messages(struct calm *calm)

@@ -48,8 +48,9 @@ static bool is_held(const struct transit *transit, void *arg)
     const unsigned sender = (unsigned)u64_min(transit->client_index, WORKERS);
     for (const struct hold *hold = stage->holds; hold < stage->holds + stage->hold_count; hold++)
         if (transit->to_host && sender == hold->sender && key_of(transit) & hold->keys &&
-            (hold->kind == ALL_KINDS || hold->kind == transit->kind) && stage->sim->op_count >= hold->from &&
-            (hold->hosts == 0 || hold->hosts >> transit->host_index & 1))
+            (hold->kind == ALL_KINDS ||
+             hold->kind == (message_is_put(transit->kind) ? MESSAGE_PUT_DATA : transit->kind)) &&
+            stage->sim->op_count >= hold->from && (hold->hosts == 0 || hold->hosts >> transit->host_index & 1))
             return true;
     return stage->holds_transfers && transit->kind == MESSAGE_TRANSFER;
 }

@@ -237,7 +237,10 @@ static struct counts run(struct load load)
 
 /* ---------------------------------------------------------------- tests */
 
-/* Returns whether the slow client gets a tenth of what it gets alone, and the rivals a third. */
+/*
+ * Returns whether the slow client gets a tenth of what it gets alone, and the rivals a third. If its links differ, a
+ * twelfth is enough: then each of its calls also loses time in an overrun read.
+ */
 static bool is_fair(struct load load)
 {
     struct load slow_alone = load;
@@ -251,7 +254,7 @@ static bool is_fair(struct load load)
     printf("  %-9s %3u ms, %u rivals: slow %2u of %2u, rivals %4u of %4u, %u failed\n", job_names[load.slow_job],
            (unsigned)(load.slow_ns / MS), load.rival_count, both.slow, slow_count, both.rivals, rival_count,
            both.failed);
-    return 10 * both.slow >= slow_count && 3 * both.rivals >= rival_count;
+    return (load.skew_ns ? 12 : 10) * both.slow >= slow_count && 3 * both.rivals >= rival_count;
 }
 
 static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **state)
@@ -261,14 +264,16 @@ static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **state)
     for (unsigned i = 0; i < 4 * (TRANSFER + 1); i++) {
         const enum job job = (enum job)(i / 4);
         const uint64_t slow_ns = (i & 2 ? 100 : 20) * MS;
-        unfair_count +=
-            !is_fair((struct load){.slow_job = job,
-                                   .rival_job = job,
-                                   .rival_count = i & 1 ? 8 : 1,
-                                   .account_count = 2,
-                                   .slow_ns = slow_ns,
-                                   .near_ns = i % 4 == 3 ? slow_ns / 20 : slow_ns / 10,
-                                   .run_ns = (i & 1 || job == QUEUE || job == TRANSFER ? 100 : 50) * slow_ns});
+        unfair_count += !is_fair((struct load){.slow_job = job,
+                                               .rival_job = job,
+                                               .rival_count = i & 1 ? 8 : 1,
+                                               .account_count = 2,
+                                               .slow_ns = slow_ns,
+                                               .near_ns = i % 4 == 3 ? slow_ns / 20 : slow_ns / 10,
+                                               .run_ns = (job == QUEUE               ? 300
+                                                          : i & 1 || job == TRANSFER ? 100
+                                                                                     : 50) *
+                                                         slow_ns});
     }
     assert_int_equal(unfair_count, 0);
 }
@@ -287,7 +292,7 @@ static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(vo
                                                .slow_ns = 20 * MS,
                                                .near_ns = 400 * US,
                                                .skew_ns = i & 1 ? 4 * MS : 0,
-                                               .run_ns = 2 * SECOND});
+                                               .run_ns = (job == QUEUE || job == LOCK ? 6 : 2) * SECOND});
     }
     assert_int_equal(unfair_count, 0);
 }

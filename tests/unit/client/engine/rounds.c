@@ -44,7 +44,7 @@ static const struct entry *entry_of(const struct request *request)
 {
     if (request->kind == MESSAGE_ADOPT)
         return &request->adopt.entry;
-    return request->kind == MESSAGE_PUT_DATA ? &request->put_data.entry : NULL;
+    return message_is_put(request->kind) ? &request->put_data.entry : NULL;
 }
 
 static void begin_round(const struct request *request)
@@ -65,6 +65,10 @@ static bool record(unsigned host_index, const struct request *request)
     const bool is_round = is_get || entry_of(request) || request->kind == MESSAGE_SETTLE;
     if (request->op != running_id || request->phase == 0 || !is_round)
         return true;
+    if (rounds.count > 0 && request->phase < last_round()->first.phase) {
+        rounds.of[rounds.count - 1].reads_early = true;
+        return !rounds.arrives || rounds.arrives(host_index, request);
+    }
     if (rounds.count == 0 || request->phase != last_round()->first.phase)
         begin_round(request);
     struct round *round = &rounds.of[rounds.count - 1];
@@ -97,6 +101,8 @@ static const char *word_for(const struct round *round)
         return round->fetches ? "claim+fetch" : "claim";
     if (round->first.kind == MESSAGE_SETTLE)
         return "settle";
+    if (round->first.kind == MESSAGE_DIRECT_PUT)
+        return round->sends_fragment ? "direct+put" : "direct";
     return round->sends_fragment ? "put" : "adopt";
 }
 
@@ -107,8 +113,9 @@ const char *rounds_story(void)
     story[0] = 0;
     for (const struct round *round = rounds.of; round < rounds.of + rounds.count; round++) {
         const bool is_old = !config_id_equal(round->first.config, world.configs[world.config_count - 1].id);
-        bytes += (size_t)snprintf(story + bytes, sizeof story - bytes, "%s%s%s%s", bytes ? ", " : "",
-                                  round->pause_ns ? "pause, " : "", is_old ? "old " : "", word_for(round));
+        bytes += (size_t)snprintf(story + bytes, sizeof story - bytes, "%s%s%s%s%s", bytes ? ", " : "",
+                                  round->pause_ns ? "pause, " : "", is_old ? "old " : "", word_for(round),
+                                  round->reads_early ? " & old" : "");
     }
     return story;
 }

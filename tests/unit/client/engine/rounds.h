@@ -22,6 +22,7 @@ struct round {
     struct voters hosts;    /* that it has reached */
     bool fetches;
     bool sends_fragment;
+    bool reads_early;
     uint64_t pause_ns; /* before it */
 };
 

@@ -463,10 +463,9 @@ static void an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_
         const struct {
             struct client_op op;
             const char *story;
-        } cases[] = {
-            {get, bytes == 16 << 10 ? "fetch, pause, fetch, pause, fetch" : "fetch, pause, look, pause, look, fetch"},
-            {stat, "look, pause, look, pause, look"},
-            {del, "claim, pause, look, pause, look, claim, put"}};
+        } cases[] = {{get, bytes == 16 << 10 ? "fetch, fetch, pause, fetch" : "fetch, look, pause, look, fetch"},
+                     {stat, "look, look, pause, look"},
+                     {del, "claim, look, pause, look, claim, put"}};
         for (unsigned i = 0; i < 3; i++) {
             open_pool(POOL_TRANSACTIONAL);
             hold_with("012", rival_tag(100), value, intent);
@@ -478,7 +477,7 @@ static void an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_
     }
 }
 
-static void the_looks_at_an_intent_slow_down_from_1_to_20_ms(void **state)
+static void the_looks_at_an_intent_slow_down_to_20_ms_if_hosts_do_not_keep_them(void **state)
 {
     (void)state;
     uint64_t pause_ns_max = 0;
@@ -486,11 +485,23 @@ static void the_looks_at_an_intent_slow_down_from_1_to_20_ms(void **state)
     hold_with("012", rival_tag(100), old_value, intent);
     rounds.before[50] = rival_writes;
     assert_int_equal(rounds_run(stat), AREG_OK);
-    for (unsigned i = 1; i <= 50; i++) {
+    for (unsigned i = 2; i <= 50; i++) {
         assert_in_range(rounds.of[i].pause_ns, MS, u64_min(1 + 2 * i, 20) * MS);
         pause_ns_max = u64_max(pause_ns_max, rounds.of[i].pause_ns);
     }
     assert_true(pause_ns_max > 15 * MS);
+}
+
+static void a_look_that_hosts_have_kept_is_followed_by_the_next_at_once(void **state)
+{
+    (void)state;
+    open_pool(POOL_TRANSACTIONAL);
+    hold_with("012", rival_tag(100), old_value, intent);
+    rounds.takes_ns[1] = rounds.takes_ns[2] = INTENT_WAIT_MS * MS;
+    rounds.before[3] = rival_writes;
+    EXPECT(stat, AREG_OK, "look, look, look, look");
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(rounds.of[i].first.get_data.awaits_intent, i > 0);
 }
 
 static void rival_locks_the_put(void)
@@ -709,7 +720,7 @@ static void a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinis
         hold_with(is_complete ? "012" : "0", rival_tag(100), old_value, intent);
         rounds.before[1] = rival_writes;
         EXPECT(((struct client_op){.kind = CLIENT_GET, .access.sees_intents = true}), AREG_OK,
-               is_complete ? "fetch" : "fetch, pause, fetch");
+               is_complete ? "fetch" : "fetch, fetch");
     }
     open_as_reader();
     world_hold(0, "012", "k", rival_tag(100), old_value);
@@ -755,7 +766,8 @@ int main(void)
         TEST(the_read_for_a_timer_leaves_a_larger_tag_and_the_same_value),
         TEST(an_expiry_claims_at_once_whatever_the_handle_has_seen),
         TEST(an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_small),
-        TEST(the_looks_at_an_intent_slow_down_from_1_to_20_ms),
+        TEST(the_looks_at_an_intent_slow_down_to_20_ms_if_hosts_do_not_keep_them),
+        TEST(a_look_that_hosts_have_kept_is_followed_by_the_next_at_once),
         TEST(a_write_below_an_intent_has_succeeded_as_soon_as_the_intent_is_complete),
         TEST(a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put),
         TEST(a_round_asks_only_a_quorum_unless_it_has_a_hold_or_other_operations_run),

@@ -49,14 +49,14 @@ static void a_read_returns_a_confirmed_value_of_the_predecessor_and_moves_any_ot
     (void)state;
     open_change(POOL_DECIDED, true);
     assert_int_equal(world_do(put(), "another"), AREG_OK); /* The read takes over the slot of this write. */
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch");
+    EXPECT(get, AREG_OK, "fetch & old");
     assert_true(world_has_read(old_value));
-    EXPECT(stat, AREG_OK, "old look, look, old look");
+    EXPECT(stat, AREG_OK, "look & old");
     open_change(POOL_DECIDED, false);
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, claim, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, claim, put");
     assert_true(world_has_read(old_value) && tag_equal(world.done.tag, OLD) && tag_equal(last_version(), OLD));
     open_change(POOL_DECIDED, false);
-    EXPECT(stat, AREG_OK, "old look, look, old look, old fetch, claim, put");
+    EXPECT(stat, AREG_OK, "old look, look & old, old fetch, claim, put");
     assert_true(world_holds(1, "012", "k", ballot_of(rounds.count - 1), old_value));
 }
 
@@ -65,11 +65,11 @@ static void a_read_leaves_the_successor_to_a_rival_for_two_pauses(void **state)
     (void)state;
     open_change(POOL_DECIDED, false);
     rival_claims();
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, pause, fetch, pause, fetch, pause, claim, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, pause, fetch, pause, fetch, pause, claim, put");
     open_change(POOL_DECIDED, false);
     rival_claims();
-    rounds.before[3] = rival_writes;
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, pause, fetch");
+    rounds.before[2] = rival_writes;
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, pause, fetch");
     assert_true(world_has_read(rival_value));
 }
 
@@ -80,7 +80,7 @@ static void a_read_with_a_hold_asks_the_predecessor_again_after_its_second_look(
     op.access.hold = (struct hold_use){.id = 11, .time_ms = 100};
     open_change(POOL_DECIDED, false);
     rival_claims();
-    EXPECT(op, AREG_OK, "old fetch, fetch, old fetch, pause, fetch, fetch, old fetch, pause, fetch, pause, claim, put");
+    EXPECT(op, AREG_OK, "old fetch, fetch & old, pause, fetch, fetch, old fetch, pause, fetch, pause, claim, put");
     assert_true(world_has_read(old_value));
 }
 
@@ -91,8 +91,8 @@ static void the_promises_of_the_predecessor_mean_nothing_in_the_successor(void *
     world_hold(0, "012", "k", OLD, old_value);
     rival_claims();
     install("rs:3,1", "012");
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, claim, put");
-    assert_true(ballot_of(4).z < 1000);
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, claim, put");
+    assert_true(ballot_of(3).z < 1000);
 }
 
 static unsigned last_round_of_host_0;
@@ -109,14 +109,14 @@ static void an_abandoned_write_may_be_gone_when_it_is_to_be_fetched(void **state
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "0", "k", OLD, old_value);
     install("rs:3,1", "012");
-    last_round_of_host_0 = 3;
+    last_round_of_host_0 = 2;
     rounds.arrives = host_0_falls_silent;
-    EXPECT(stat, AREG_ENOTFOUND, "old look, look, old look, old fetch");
+    EXPECT(stat, AREG_ENOTFOUND, "old look, look & old, old fetch");
     open_change(POOL_DECIDED, true);
     world_hold(1, "0", "k", rival_tag(500), rival_value);
     last_round_of_host_0 = 2;
     rounds.arrives = host_0_falls_silent;
-    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "old claim, look, fetch, old look");
+    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "old claim, claim & old, fetch");
     assert_true(tag_equal(world.done.tag, OLD));
 }
 
@@ -148,18 +148,18 @@ static void an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its
     (void)state;
     open_change(POOL_DECIDED, true);
     hold_moved("0", OLD);
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch");
     assert_true(world_has_read(old_value) && tag_equal(world.done.tag, OLD));
     assert_int_equal(flush_confirmations().bits, 0);
     open_change(POOL_DECIDED, false);
     hold_moved("0", OLD);
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, put");
     open_change(POOL_DECIDED, true);
     hold_moved("0", rival_tag(300));
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, put");
     open_change(POOL_DECIDED, true);
     world_hold(1, "0", "k", rival_tag(500), rival_value);
-    EXPECT(get, AREG_OK, "old fetch, fetch, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, put");
 }
 
 static void a_read_compares_only_once(void **state)
@@ -168,7 +168,7 @@ static void a_read_compares_only_once(void **state)
     open_change(POOL_DECIDED, false);
     hold_moved("0", OLD);
     rival_claims();
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, pause, fetch, pause, fetch, pause, claim+fetch, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, pause, fetch, pause, fetch, pause, claim+fetch, put");
 }
 
 static void a_comparison_with_an_empty_predecessor_shows_nothing(void **state)
@@ -177,7 +177,7 @@ static void a_comparison_with_an_empty_predecessor_shows_nothing(void **state)
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     install("rs:3,1", "012");
     hold_moved("0", OLD);
-    EXPECT(get, AREG_OK, "old fetch, fetch, old fetch, put");
+    EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, put");
 }
 
 static void the_read_for_a_timer_trusts_no_comparison(void **state)
@@ -186,7 +186,7 @@ static void the_read_for_a_timer_trusts_no_comparison(void **state)
     open_change(POOL_TRANSACTIONAL, true);
     hold_moved("0", OLD);
     const struct client_op op = {.kind = CLIENT_GET, .access = {.sees_intents = true, .tag_floor = rival_tag(900)}};
-    EXPECT(op, AREG_OK, "old fetch, fetch, pause, fetch, pause, fetch, pause, claim+fetch, put");
+    EXPECT(op, AREG_OK, "old fetch, fetch & old, pause, fetch, pause, fetch, pause, claim+fetch, put");
 }
 
 static void a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both(void **state)
@@ -195,8 +195,8 @@ static void a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both
     rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
     hold_with("012", OLD, old_value, (struct attributes){.has_visible_tag = true, .intent.timer_ms = 60000});
     install("rs:3,1", "012");
-    rounds.before[5] = rival_writes;
-    EXPECT(stat, AREG_OK, "old look, look, old look, pause, look, old look, pause, look");
+    rounds.before[4] = rival_writes;
+    EXPECT(stat, AREG_OK, "old look, look & old, look, old look, pause, look");
 }
 
 /* ---------------------------------------------------------------- writes */
@@ -205,15 +205,61 @@ static void a_write_builds_on_the_value_of_the_predecessor_without_fetching_it(v
 {
     (void)state;
     open_change(POOL_TRANSACTIONAL, false);
-    EXPECT(put_on(OLD), AREG_OK, "old claim, look, old look, claim, put");
+    EXPECT(put_on(OLD), AREG_OK, "old claim, claim & old, put");
     assert_true(tag_equal(lineage_find(lineage_slice(&last_round()->lineage), RIVAL_W), OLD));
     assert_true(world.done.tag.z > FLOOR_Z_MIN);
     open_change(POOL_DECIDED, true);
-    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "old claim, look, old look");
+    EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "old claim, claim & old");
     hold_moved("01", OLD);
     world.hosts[1].is_silent = true;
     assert_int_equal(rounds_run(put_on(rival_tag(50))), AREG_ESTALE);
     assert_int_equal(last_round()->first.kind, MESSAGE_GET_DATA);
+}
+
+static void a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_predecessor_again_in_time(void **state)
+{
+    (void)state;
+    open_change(POOL_TRANSACTIONAL, true);
+    assert_int_equal(world_do(put(), "another"), AREG_OK);
+    EXPECT(put(), AREG_OK, "claim & old, put");
+    assert_int_equal(world.done.rounds, 2);
+    assert_true(tag_equal(lineage_find(lineage_slice(&last_round()->lineage), RIVAL_W), OLD));
+    world.now_ns += 10 * SECOND;
+    EXPECT(put(), AREG_OK, "old claim, claim & old, put");
+}
+
+static void a_claim_below_the_value_of_the_predecessor_is_repeated(void **state)
+{
+    (void)state;
+    const struct tag high = {1000000, RIVAL_W};
+    rounds_open(POOL_DECIDED, "rs:3,1", "012");
+    world_hold(0, "012", "k", high, old_value);
+    install("rs:3,1", "012");
+    EXPECT(put(), AREG_OK, "old claim, claim & old, claim, put");
+    assert_true(tag_compare(world.done.tag, high) > 0);
+}
+
+static void only_the_closed_members_of_the_predecessor_count_in_an_early_read(void **state)
+{
+    (void)state;
+    rounds_open(POOL_DECIDED, "rs:3,1", "012");
+    world_hold(0, "012", "k", OLD, old_value);
+    world_install(world_describe(0, "rs:3,1", "345"), "01");
+    assert_int_equal(world_do(put(), "another"), AREG_OK);
+    world.hosts[0].is_silent = true;
+    const unsigned from = world.log_count;
+    assert_int_equal(rounds_run(put_on(OLD)), AREG_OK);
+    assert_int_equal(world_sent(from, MESSAGE_WRITE_CONFIG, -1).bits, 1 << 2);
+}
+
+static void an_early_read_shows_the_end_of_the_change(void **state)
+{
+    (void)state;
+    open_change(POOL_DECIDED, true);
+    assert_int_equal(rounds_run(put()), AREG_OK);
+    world_finalize(1, "012");
+    EXPECT(put(), AREG_OK, "claim & old, put");
+    EXPECT(put(), AREG_OK, "claim, put");
 }
 
 static void change_begins(void)
@@ -227,8 +273,8 @@ static void a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the
     for (enum pool_kind kind = POOL_DECIDED; kind <= POOL_TRANSACTIONAL; kind++) {
         rounds_open(kind, "rs:3,1", "012");
         rounds.before[1] = change_begins;
-        EXPECT(put_on(TAG_ZERO), AREG_OK, "old claim, old put, look, old look, claim, put");
-        assert_true(tag_equal(world.done.tag, ballot_of(kind == POOL_DECIDED ? 1 : 5)));
+        EXPECT(put_on(TAG_ZERO), AREG_OK, "old claim, old put, claim & old, put");
+        assert_true(tag_equal(world.done.tag, ballot_of(kind == POOL_DECIDED ? 1 : 3)));
     }
 }
 
@@ -254,7 +300,7 @@ static void a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_su
     (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     rounds.before[1] = rival_writes_before_a_change;
-    EXPECT(put_on(TAG_ZERO), AREG_ESTALE, "old claim, old put, look, old look, old fetch, claim, put");
+    EXPECT(put_on(TAG_ZERO), AREG_ESTALE, "old claim, old put, claim & old, old fetch, claim, put");
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     rounds.before[1] = rival_writes_before_an_unfinished_move;
     assert_int_equal(rounds_run(put_on(TAG_ZERO)), AREG_ESTALE);
@@ -275,7 +321,7 @@ static void any_complete_value_of_the_successor_rules_out_a_put_in_the_predecess
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "012", "k", OLD, old_value);
     rounds.before[1] = rival_has_moved_the_old_value;
-    EXPECT(put_on(OLD), AREG_ESTALE, "old claim, old put, look");
+    EXPECT(put_on(OLD), AREG_ESTALE, "old claim, old put, claim & old");
 }
 
 static void change_ends(void)
@@ -293,8 +339,8 @@ static void a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_
         world_hold(0, found == VALUE ? "012" : "", "k", OLD, old_value);
         world_confirm(0, found == TOMBSTONE ? "" : "012", "k", OLD);
         change_begins();
-        rounds.before[4] = rival_claims; /* It overtakes the put. */
-        rounds.before[5] = change_ends;
+        rounds.before[2] = rival_claims; /* It overtakes the put. */
+        rounds.before[3] = change_ends;
         assert_int_equal(rounds_run(put_on(OLD)), found == COMPLETE_TOMBSTONE ? AREG_OK : AREG_EMAYBE);
     }
 }
@@ -483,6 +529,10 @@ int main(void)
         TEST(the_read_for_a_timer_trusts_no_comparison),
         TEST(a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both),
         TEST(a_write_builds_on_the_value_of_the_predecessor_without_fetching_it),
+        TEST(a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_predecessor_again_in_time),
+        TEST(a_claim_below_the_value_of_the_predecessor_is_repeated),
+        TEST(only_the_closed_members_of_the_predecessor_count_in_an_early_read),
+        TEST(an_early_read_shows_the_end_of_the_change),
         TEST(a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the_floor),
         TEST(a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_successor_has_completed),
         TEST(any_complete_value_of_the_successor_rules_out_a_put_in_the_predecessor),

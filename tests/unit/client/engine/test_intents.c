@@ -402,7 +402,9 @@ static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **state)
     op.access.value = intent_value;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_int_equal(world.done.rounds, 1);
-    assert_int_equal(world_do(trailing_op(put_old()), "k"), AREG_OK);
+    op = trailing_op(put_old());
+    world.now_ns += SECOND; /* too late for a direct put */
+    assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_int_equal(world.done.rounds, 2);
 }
 

@@ -70,7 +70,7 @@ static bool answer(struct local_host *host, const struct request *request, struc
         return false;
     if ((faults & LOCAL_NO_POOL_B) && request->key.bytes >= 2 && memcmp(request->key.at, "b/", 2) == 0)
         return false;
-    if (request->kind == MESSAGE_PUT_DATA) {
+    if (message_is_put(request->kind)) {
         atomic_fetch_add(&host->puts, 1);
         if (faults & LOCAL_DROPS_PUTS)
             return false;

@@ -31,6 +31,7 @@ static const uint8_t letters[] = "aaaa";
 #define HELLO(...) {.kind = MESSAGE_HELLO, __VA_ARGS__}
 #define GET(...) {.kind = MESSAGE_GET_DATA, KEY, __VA_ARGS__}
 #define PUT(...) {.kind = MESSAGE_PUT_DATA, KEY, .put_data.entry = ENTRY, __VA_ARGS__}
+#define DIRECT(...) {.kind = MESSAGE_DIRECT_PUT, KEY, .put_data.entry = ENTRY, __VA_ARGS__}
 #define CLAIM(...) {.kind = MESSAGE_CLAIM, KEY, .claim.ballot = {1, 2}, .claim.needed_bytes = 3, __VA_ARGS__}
 #define LIST(...) {.kind = MESSAGE_LIST_KEYS, .list_keys.prefix = BYTES(2), .list_keys.key_count_max = 3, __VA_ARGS__}
 #define WATCH(...) {.kind = MESSAGE_WATCH, .watch.shard_count = 1, .watch.prefix = BYTES(2), __VA_ARGS__}
@@ -51,12 +52,17 @@ static const struct {
     {GET(.hold.id = 5), "0 - 5 0 0 f"},
     {GET(.hold = {5, 6, 7, true}), "0 - 5 6 7 t"},
     {GET(.get_data = {WANT_TAG, {1, 2}, {4}}), "2 [1 2] 0 0 0 f 4"},
+    {GET(.get_data.is_brief = true), "0 - 0 0 0 f 0 t"},
+    {GET(.get_data.awaits_intent = true), "0 - 0 0 0 f 0 f t"},
     {PUT(.put_data.handoffs.cause = HANDOFF_OF_MOVE), "[[7 8] 9 10 11 0]"},
     {PUT(.put_data.replaces_corrupt = true), "[[7 8] 9 10 11 0] t"},
     {PUT(.may_exceed_quota = true), "[[7 8] 9 10 11 0] f t"},
     {PUT(.due_ms = 5), "[[7 8] 9 10 11 0] f f 5"},
     {PUT(.put_data.handoffs.positions = {4}), "[[7 8] 9 10 11 0] f f 0 4 0 0 f"},
     {PUT(.put_data.handoffs = {{4}, 5, HANDOFF_OF_MOVE, true}), "[[7 8] 9 10 11 0] f f 0 4 5 2 t"},
+    {DIRECT(.put_data.base = {1, 2}), "[[7 8] 9 10 11 0] [1 2]"},
+    {DIRECT(.may_exceed_quota = true, .due_ms = 5), "[[7 8] 9 10 11 0] [0 0] t 5"},
+    {DIRECT(.hold = {.id = 5, .passes = true}), "[[7 8] 9 10 11 0] [0 0] f 0 5 t f"},
     {{.kind = MESSAGE_CONFIRM, KEY, .confirm.tag = {1, 2}}, "[1 2]"},
     {LIST(.list_keys.after = BYTES(1)), "#2 #1 3"},
     {LIST(.list_keys.wants_sizes = true), "#2 #0 3 t"},
@@ -140,9 +146,12 @@ static const struct {
     {DATA(ONE_ENTRY, .data.has_handoffs = true, .data.handoffs = {{6}}),
      OK " [1 2] [3 4] [[[7 8] 9 10 11 0]] - [0 0] [6] 0 0"},
     {DATA(.data.handoff = {4}, .data.handoff_checksum = 5), OK " [1 2] [3 4] [] - [0 0] [] 4 5"},
+    {DATA(.offers_direct = true), OK " [1 2] [3 4] [] - [0 0] [] 0 0 t"},
     {{.kind = MESSAGE_PUT_DATA, .next = {LINK_PENDING, BYTES(4)}}, "0 1 #4 -"},
     {{.kind = MESSAGE_PUT_DATA, .handoffs = {6}}, OK " 6"},
     {{.kind = MESSAGE_PUT_DATA, .is_crowded = true}, OK " 0 t"},
+    {{.kind = MESSAGE_PUT_DATA, .offers_direct = true}, OK " 0 f t"},
+    {{.kind = MESSAGE_DIRECT_PUT, .handoffs = {6}, .offers_direct = true}, OK " 6 f t"},
     {{.kind = MESSAGE_LIST_KEYS, .keys.has_more = true}, OK " t" SEAL},
     {{.kind = MESSAGE_LIST_KEYS, .keys.has_gap = true}, OK " f" SEAL " t"},
     {{.kind = MESSAGE_LIST_KEYS, .ceiling_z = 5}, OK " f" SEAL " f 5"},

@@ -148,7 +148,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 3 #16 #1 - - 0 -]",
         "[3 1 2 3 #16 #1 - - 1 -]",
         "[3 1 2 3 #16 #1 - - 2 [0 1]]",
-        "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4 5 6 t 8 7]",
+        "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4 5 6 t 8 t t 7]",
         "[4 1 2 3 #16 #1 - - [[1 0] 0 0 0 0]]",
         "[4 1 2 3 #16 #1 - 16777216 [[1 0] 0xffffffffffffffff 16777216 0xffffffff 2]]",
         "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 - [6]] f f 0xffffffff 6 0xffffffff 2 t [7]]",

@@ -49,6 +49,7 @@ static void every_role_may_send_exactly_its_kinds(void **state)
         [MESSAGE_WATCH] = "orwah",
         [MESSAGE_READ_SETTINGS] = "orwah",
         [MESSAGE_WRITE_SETTINGS] = "oah",
+        [MESSAGE_DIRECT_PUT] = "owah",
     };
     for (unsigned kind = 0; kind < 256; kind++) {
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {

@@ -53,6 +53,7 @@ static const struct form {
     {{.kind = MESSAGE_PUT_DATA}, ROLE_WRITE},
     {{.kind = MESSAGE_PUT_DATA, .put_data.entry.flags = ENTRY_TOMBSTONE}, ROLE_WRITE},
     {{.kind = MESSAGE_PUT_DATA, .put_data.replaces_corrupt = true}, ROLE_WRITE},
+    {{.kind = MESSAGE_DIRECT_PUT}, ROLE_WRITE},
     {{.kind = MESSAGE_CONFIRM}, ROLE_WRITE},
     {{.kind = MESSAGE_CLAIM}, ROLE_WRITE},
     {{.kind = MESSAGE_ADOPT}, ROLE_HOST},
