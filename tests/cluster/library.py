@@ -17,6 +17,12 @@ sys.path.insert(0, str(PYTHON_DIR))
 areg: Any = importlib.import_module("areg")
 # With these, another Python process imports the same package.
 PYTHON_VARIABLES = [f"PYTHONPATH={PYTHON_DIR}", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
+# As in enum areg_counter.
+COUNTERS = ["reads", "writes", "read_rounds", "write_rounds", "write_backs", "messages_sent"]
+
+
+def counter(client: Any, name: str) -> int:
+    return int(client._use(lambda handle: areg._library.lib.areg_counter(handle, COUNTERS.index(name))))
 
 
 def examples(page, language):

@@ -21,7 +21,7 @@ from typing import Any
 
 import harness
 import power
-from library import areg
+from library import areg, counter
 
 ROUND_COUNT = int(os.environ.get("AREG_TEST_ROUNDS", 5))
 HOSTS = [f"s{i + 1}" for i in range(5)]
@@ -37,9 +37,9 @@ SIZE_WEIGHTS = {20: 10, 200: 20, 1900: 30, 5900: 30, 70_000: 4, 1 << 20: 0.2}
 # A host reads their fragments in its reader threads. Clients read them all the time, while one writer replaces them.
 LARGE_KEYS, LARGE_BYTES = ["large", "s1/large", "ec/large"], 800_000
 DELETE_SHARE = 0.1
-# Each incrementer has its own count in the register that it shares with its rivals.
-COUNTERS = ["transactional/counter0", "transactional/counter1", "ec/counter"]
-INCREMENTER_COUNT = 6
+# The register of each incrementer, in which it has its own count. Rivals often claim; a lone one uses direct puts.
+COUNTERS = 2 * ["transactional/counter0", "transactional/counter1", "ec/counter"]
+COUNTERS += ["decided/lone", "transactional/lone", "ec/lone"]
 # A host that has missed a write may fail to fetch it, for example while the others are being killed.
 ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments(?! that could not be rebuilt yet))")
 
@@ -76,7 +76,7 @@ class Cluster:
         self._large_reads: dict[str, list[State]] = {}  # what each read under way may find
         self._unchecked: set[str] = set()  # to be read after the next start
         # Of each incrementer: its count after the last acknowledgement, and the largest that it may have reached.
-        self._increments = {str(number): (0, 0) for number in range(INCREMENTER_COUNT)}
+        self._increments = {str(number): (0, 0) for number in range(len(COUNTERS))}
         self._checked_log_bytes = dict.fromkeys(HOSTS, 0)
         self._is_on = False
 
@@ -129,7 +129,9 @@ class Cluster:
             self._increments[name] = least, max(written, self._increments[name][1])
             return json.dumps(counts | {name: written}).encode()
 
-        await client.update(COUNTERS[int(name) % len(COUNTERS)], add_one)
+        rounds_before = counter(client, "write_rounds")
+        await client.update(COUNTERS[int(name)], add_one)
+        self.counts["increments by a direct put"] += counter(client, "write_rounds") - rounds_before == 1
         self._increments[name] = written, written
         self.counts["increments"] += 1
 
@@ -256,6 +258,7 @@ def cut_repeatedly(workspace: pathlib.Path, cut_count: int, plant: Variables) ->
         if had_load and counts[kind] % 100 == 0:
             cluster.report()
     cluster.check_at_rest()
+    assert counts["increments by a direct put"] > 0
 
 
 class PowerCuts(unittest.TestCase):
