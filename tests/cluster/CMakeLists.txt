@@ -115,6 +115,8 @@ cluster_test(python smoke NO_SANITIZER)
 cluster_test(python_exceptions suite NO_SANITIZER)
 cluster_more(python_exceptions long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(roles smoke BUSY SECURE never)
+cluster_test(rounds suite NO_SANITIZER CASE Updates ExactUpdates Intents PendingChange)
+cluster_script(cluster.rounds_upgrade rounds suite NO_SANITIZER CASE OldRelease)
 cluster_test(scan smoke NO_SANITIZER)
 cluster_test(scripts suite LONG_WITH_SANITIZER)
 
@@ -315,6 +317,8 @@ set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice 
                      cluster.s3_connections cluster.s3_faults PROPERTIES COST 50)
 # Unless the compiler's cache has the release, most of the time is for building that, beside other tests.
 set_property(TEST cluster.upgrade cluster.upgrade.long APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
+# It builds the release in the same folder.
+set_property(TEST cluster.rounds_upgrade APPEND PROPERTY DEPENDS cluster.upgrade cluster.upgrade.long)
 
 # What the tests run or preload, apart from the product.
 foreach(layer cores_layer date_layer disk_layer flush_layer power_layer)
