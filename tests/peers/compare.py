@@ -12,14 +12,14 @@ import signal
 import sys
 from pathlib import Path
 
-from cases import builds, codes, combining, cores, features, headline, large_values, many_keys, objects, python
-from cases import partitions, slow_hosts, stores, transactions
+from cases import builds, changes, codes, combining, cores, features, headline, large_values, many_keys, objects
+from cases import partitions, python, slow_hosts, stores, transactions
 from clusters import HERE, PEERS_TMP, ROOT, run
 from comparison import Comparison
 from revision import prefix_of
 
 MODULES = (builds, large_values, codes, slow_hosts, cores, features, python, transactions, combining, partitions,
-           objects, stores, headline, many_keys)  # fmt: skip
+           changes, objects, stores, headline, many_keys)  # fmt: skip
 CASES = {
     name.removeprefix("case_"): case
     for module in MODULES
