@@ -13,6 +13,7 @@
 #include "core/cluster/rescue.h"
 #include "core/register/key.h"
 #include "server/tasks/config_poll.h"
+#include "server/tasks/listing_limit.h"
 #include "server/tasks/move_limit.h"
 #include "server/tasks/places.h"
 
@@ -88,6 +89,7 @@ struct job {
     struct slice after;        /* counted; the current page begins after this key */
     bool has_page;
     bool is_listing;
+    uint64_t listing_ns; /* when that began */
     struct listed_page ahead;
     unsigned failure_count; /* of this page, in a row */
     struct stuck stuck;
@@ -133,6 +135,7 @@ struct transfers {
     unsigned turn;         /* the job that is served first; jobs take turns */
     uint64_t usual_bytes;  /* moving average of the bytes per move */
     struct move_limit limit;
+    struct listing_limit listings;
     unsigned batch_count; /* moves of small values that this step has begun */
     uint64_t batch_ns;    /* when the last batch began */
     uint64_t rested_ns;   /* the next one may begin */
@@ -589,8 +592,16 @@ static void list_after(struct transfers *all, struct job *job, struct client *cl
                                           .key_count_max = PAGE_KEY_COUNT,
                                           .parts = job->parts_at_work,
                                           .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN}};
-    if (!job->is_listing && !job->ahead.is_there)
-        job->is_listing = submit(all, job, client, now_ns, op);
+    const uint64_t free_ns = listing_limit_free_ns(&all->listings);
+    if (job->is_listing || job->ahead.is_there)
+        return;
+    if (free_ns > now_ns) {
+        task_wake_at(&all->task, free_ns);
+    } else if (submit(all, job, client, now_ns, op)) {
+        job->is_listing = true;
+        job->listing_ns = now_ns;
+        listing_limit_note_begin(&all->listings, now_ns);
+    }
 }
 
 static void step_job(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
@@ -645,6 +656,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 static void take_page(struct transfers *all, struct job *job, uint64_t now_ns, const struct client_done *done)
 {
     job->is_listing = false;
+    listing_limit_note_end(&all->listings, job->listing_ns);
     if (done->error != AREG_OK) {
         job->again_ns = now_ns + TASK_RETRY_NS;
         return;

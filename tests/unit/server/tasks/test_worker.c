@@ -4,6 +4,7 @@
  */
 #include "working_host.h"
 
+#include "server/tasks/listing_limit.h"
 #include "server/tasks/move_limit.h"
 #include "tests/unit/fixture/world.h"
 #include "tests/unit/seed.h"
@@ -164,7 +165,7 @@ static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **sta
     (void)state;
     enum { LARGE = LISTED_VALUE_BYTES_MAX + 1 };
     assert_int_equal(most_at_once(LARGE, 0), TRANSFER_INFLIGHT_MAX);
-    assert_int_equal(most_at_once(LARGE, MS / 2), TRANSFER_INFLIGHT_MAX);
+    assert_in_range(most_at_once(LARGE, MS / 2), MOVE_COUNT_FIRST, TRANSFER_INFLIGHT_MAX / 2);
     assert_in_range(most_at_once(LARGE, 20 * MS), 2, 16);
     assert_in_range(most_at_once(LARGE, 1000 * MS), 2, 16);
     assert_int_equal(most_at_once(10, 0), TRANSFER_BATCH_MAX);
@@ -205,9 +206,65 @@ static void a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts(void 
     move_limit_note_transfer(&limit, 0);
     move_limit_note_move(&limit, 0, MS);
     move_limit_note_transfer(&limit, POOL_SHARD_SPAN);
-    for (uint64_t i = 1; i <= TRANSFER_INFLIGHT_MAX; i++)
+    for (uint64_t i = 1; i <= (uint64_t)MOVE_COUNT_PER_RISE * TRANSFER_INFLIGHT_MAX; i++)
         move_limit_note_move(&limit, i * MS, (i + 200) * MS);
     assert_int_equal(limit.count, TRANSFER_INFLIGHT_MAX);
+}
+
+static void note_moves(struct move_limit *limit, unsigned count, uint64_t took_ns)
+{
+    for (unsigned i = 0; i < count; i++)
+        move_limit_note_move(limit, limit->end_ns, limit->end_ns + took_ns);
+}
+
+static void moves_have_queued_at_a_multiple_of_the_fastest_ones_however_near_the_hosts_are(void **state)
+{
+    (void)state;
+    for (uint64_t fast_ns = MS / 10; fast_ns <= 10 * MS; fast_ns *= 10) {
+        struct move_limit limit = move_limit_begin();
+        note_moves(&limit, 1, fast_ns);
+        note_moves(&limit, 300, 4 * fast_ns);
+        assert_int_equal(limit.count, TRANSFER_INFLIGHT_MAX);
+        note_moves(&limit, 300, 4 * fast_ns + 1);
+        assert_int_equal(limit.count, MOVE_COUNT_FIRST);
+    }
+}
+
+static void one_move_without_a_flush_does_not_slow_the_others(void **state)
+{
+    (void)state;
+    struct move_limit limit = move_limit_begin();
+    note_moves(&limit, 10, 10 * MS);
+    note_moves(&limit, 1, MS / 10);
+    note_moves(&limit, 300, 10 * MS);
+    assert_int_equal(limit.count, TRANSFER_INFLIGHT_MAX);
+}
+
+static void only_overloaded_hosts_get_one_move_at_a_time(void **state)
+{
+    (void)state;
+    struct move_limit limit = move_limit_begin();
+    note_moves(&limit, 1, MS);
+    note_moves(&limit, 300, 53 * MS);
+    assert_int_equal(limit.count, 1);
+    note_moves(&limit, 300, 52 * MS);
+    assert_int_equal(limit.count, MOVE_COUNT_FIRST);
+}
+
+static void a_third_listing_waits_until_another_one_has_ended_or_is_late(void **state)
+{
+    (void)state;
+    struct listing_limit limit = {0};
+    listing_limit_note_begin(&limit, MS);
+    assert_int_equal(listing_limit_free_ns(&limit), 0);
+    listing_limit_note_begin(&limit, MS);
+    assert_int_equal(listing_limit_free_ns(&limit), MS + LISTING_LATE_NS);
+    listing_limit_note_end(&limit, MS);
+    assert_int_equal(listing_limit_free_ns(&limit), 0);
+    listing_limit_note_begin(&limit, 2 * MS);
+    listing_limit_note_begin(&limit, MS + LISTING_LATE_NS);
+    listing_limit_note_end(&limit, MS); /* The late one has lost its place already. */
+    assert_int_equal(listing_limit_free_ns(&limit), 2 * MS + LISTING_LATE_NS);
 }
 
 /* How long a worker with these parts takes, if each batch takes 10 ms. */
@@ -229,7 +286,7 @@ static uint64_t batches_ns(uint32_t parts, unsigned count)
 static void one_of_several_workers_rests_between_its_batches(void **state)
 {
     (void)state;
-    assert_in_range(batches_ns(UINT32_MAX, 500), 20 * MS, 60 * MS);
+    assert_in_range(batches_ns(UINT32_MAX, 500), 20 * MS, 65 * MS);
     assert_in_range(batches_ns(0xff, 2000), 70 * MS, 240 * MS);
 }
 
@@ -416,6 +473,10 @@ int main(void)
         cmocka_unit_test(many_short_jobs_make_moves_wait_no_more_than_one_long_job),
         cmocka_unit_test(a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_near_hosts),
         cmocka_unit_test(a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts),
+        cmocka_unit_test(moves_have_queued_at_a_multiple_of_the_fastest_ones_however_near_the_hosts_are),
+        cmocka_unit_test(one_move_without_a_flush_does_not_slow_the_others),
+        cmocka_unit_test(only_overloaded_hosts_get_one_move_at_a_time),
+        cmocka_unit_test(a_third_listing_waits_until_another_one_has_ended_or_is_late),
         cmocka_unit_test(one_of_several_workers_rests_between_its_batches),
         cmocka_unit_test(paused_it_does_nothing_until_it_is_resumed),
         cmocka_unit_test(it_keeps_the_pace),
