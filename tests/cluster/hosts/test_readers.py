@@ -153,10 +153,10 @@ class Queues(HostTest):
             return len(list(self.process_file("fd").iterdir()))
 
         self.start("--readers", "2", "--memory", "64MiB")
-        first_count = descriptor_count()
         flags = "--keys", 16, "--value", "1MiB", "--dist", "in-turn", "--clients", 1
         self.cluster.bench("--mix", "w", *flags, "--ops", 16)
         self.put("key", MIB)
+        first_count = descriptor_count()  # Not at the start, when the host's threads still open theirs.
         for _ in range(50 if IS_SLOW else 8):  # Together, their fetches are larger than the memory for replies.
             fetch_count = self.fetch_count()
             with self.disk.blocked("large"):
