@@ -117,7 +117,7 @@ class Files(WithClient):
             self.client.collect(self.name, now=True)
             self.assertRaisesRegex(areg.Stale, "open it again", file.read, 1)
 
-    def test_an_object_of_one_piece_takes_six_rounds(self):
+    def test_an_object_of_one_piece_takes_five_rounds(self):
         def rounds():
             return sum(areg._library.lib.areg_counter(self.client._handle.at, counter) for counter in ROUND_COUNTERS)
 
@@ -126,8 +126,8 @@ class Files(WithClient):
             self.write(LARGE[: 300 << 10], f"{self.name}{number}")
             return rounds() - before
 
-        # A read, two for the begin, two for the piece, and the commit. A late host can add some.
-        self.assertEqual(min(map(rounds_of_write, range(20))), 6)
+        # A read, the begin, two for the piece, and the commit. A late host can add some.
+        self.assertEqual(min(map(rounds_of_write, range(20))), 5)
 
     def test_large_reads_and_writes_make_no_copy_in_python(self):
         room = bytearray(len(LARGE))
