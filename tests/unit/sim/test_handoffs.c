@@ -192,6 +192,29 @@ static void a_change_between_rs_and_ec_sends_no_fragment(void **state)
     calm_fini(&calm);
 }
 
+static void the_moves_of_a_change_to_ec_do_not_wait_for_a_member_that_has_died(void **state)
+{
+    (void)state;
+    enum { MOVED_COUNT = 64 };
+    struct calm calm;
+    calm_init(&calm,
+              &(struct calm_options){
+                  .code = "rs:5,3", .pool = SIM_POOL_DECIDED, .key_count = MOVED_COUNT, .reconfigurer_count = 1});
+    for (uint32_t i = 0; i < MOVED_COUNT; i++)
+        assert_int_equal(put(&calm, i), AREG_OK);
+    const struct sequence *sequence = calm.sim->keys[0].sequence;
+    const uint32_t first = sequence_last(sequence);
+    calm_begin_change(&calm, 1, code_handing_off(5, 3), (const uint32_t[]){0, 1, 2, 3, 4});
+    const uint64_t begin_ns = calm.sim->now_ns;
+    while (sequence_last(sequence) == first)
+        assert_true(sim_step(calm.sim, begin_ns + SECOND));
+    calm_crash_host(&calm, 2);
+    while (!calm.sim->configs[sequence_last(sequence)]->is_finalized && sim_step(calm.sim, begin_ns + 600 * SECOND))
+        continue;
+    assert_in_range((calm.sim->now_ns - begin_ns) / MS, 0, 4000); /* The first moves wait 2 s for it. */
+    calm_fini(&calm);
+}
+
 /* ---------------------------------------------------------------- surveys */
 
 static void count_get_data(uint32_t client_index, const struct request *request, void *count)
@@ -382,6 +405,7 @@ int main(void)
         cmocka_unit_test(operations_take_no_further_round_while_members_are_known_to_be_down),
         cmocka_unit_test(a_reader_that_keeps_meeting_new_values_takes_one_round),
         cmocka_unit_test(a_change_between_rs_and_ec_sends_no_fragment),
+        cmocka_unit_test(the_moves_of_a_change_to_ec_do_not_wait_for_a_member_that_has_died),
         cmocka_unit_test(a_survey_asks_only_about_new_values_whose_confirmation_has_not_arrived),
         cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
         cmocka_unit_test(a_listing_that_trusts_a_quorum_is_found),
