@@ -97,8 +97,10 @@ static void begin_turn(struct service *service)
     service->now_ns = clock_now_ns();
     service->read_bytes = 0;
     service->prompt_get_count = 0;
+    /* Taken before any snapshot is open, so the snapshot has the commit that it tells of. */
+    const bool has_news = atomic_exchange(&service->has_committed, false);
     service_answer_fetched(service);
-    service_answer_kept(service);
+    service_answer_kept(service, has_news);
 }
 
 /** Returns whether parked reads may be left for the next turn. */
@@ -125,21 +127,32 @@ static bool has_timer(struct service *service)
 }
 
 /**
- * On the thread of a reader that has finished a read, or of the writer. If the network thread sleeps, it has no
- * snapshot open, and this thread sends the replies in its place. It is still woken if it has to stop, or to go on for
- * peers that wait.
+ * If the network thread sleeps, it has no snapshot open, and this thread sends the replies in its place. It is still
+ * woken if it has to stop, or to go on for peers that wait.
  */
-static void send_finished(void *arg)
+static void send_finished(struct service *service, bool has_fetched)
 {
-    struct service *service = arg;
     bool must_wake = true;
     if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
-        begin_turn(service);
-        must_wake = end_turn(service) || has_timer(service);
+        if (has_fetched || service->kept) {
+            begin_turn(service);
+            must_wake = end_turn(service);
+        } else {
+            service->now_ns = clock_now_ns();
+            send_replies(service);
+            must_wake = false;
+        }
+        must_wake = must_wake || has_timer(service);
         tcp_server_give_back(service->server);
     }
     if (must_wake)
         tcp_server_wake(service->server);
+}
+
+/** On the thread of a reader, which has finished a read. */
+static void send_fetched(void *arg)
+{
+    send_finished(arg, true);
 }
 
 /** On the writer's thread, after a commit. */
@@ -147,7 +160,7 @@ static void send_written(void *arg)
 {
     struct service *service = arg;
     atomic_store(&service->has_committed, true);
-    send_finished(service);
+    send_finished(service, false);
 }
 
 /* ---------------------------------------------------------------- other threads */
@@ -546,7 +559,7 @@ static enum areg_error start(struct service *service, const char *address, char 
     if (!service->done || !service->peers || start_clients(service) != AREG_OK)
         return AREG_ENOMEM;
     service->watches = (struct watch_driver){service->host, service->peers, .heartbeat = service->heartbeat};
-    const struct readers_options readers = {service->host, (unsigned)settings.reader_count, send_finished, service};
+    const struct readers_options readers = {service->host, (unsigned)settings.reader_count, send_fetched, service};
     if (!watch_driver_init(&service->watches) || readers_start(&service->readers, &readers) != AREG_OK)
         return AREG_ENOMEM;
     const struct writer_options options = {

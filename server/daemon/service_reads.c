@@ -264,9 +264,8 @@ static uint64_t end_of_wait_ns(const struct parked_read *read)
     return read->arrived_ns + INTENT_WAIT_MS * MS;
 }
 
-void service_answer_kept(struct service *service)
+void service_answer_kept(struct service *service, bool has_news)
 {
-    const bool has_news = atomic_exchange(&service->has_committed, false);
     for (struct parked_read **link = &service->kept, *read; (read = *link);) {
         const bool is_over = service->now_ns >= end_of_wait_ns(read);
         if (!is_over && !has_news)

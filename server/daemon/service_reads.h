@@ -16,8 +16,8 @@
 void service_take_read(struct service *service, struct peer *from, const struct request *request);
 /** Before the turn's snapshot is opened: answer the reads that the readers have finished. */
 void service_answer_fetched(struct service *service);
-/** Then the same for the reads that have waited for the end of an intent, if that has come or their time is over. */
-void service_answer_kept(struct service *service);
+/** Then the same for kept reads whose intent is gone, or whose time is over. `has_news`: a commit has happened. */
+void service_answer_kept(struct service *service, bool has_news);
 /** The shorter of `wait_ms` (-1: for ever) and the time until the wait of such a read is over. */
 int service_kept_wait_ms(const struct service *service, int wait_ms);
 void service_drop_kept(struct service *service);
