@@ -142,7 +142,7 @@ void bases_remember(struct client *client, const struct operation *operation, ui
 static bool can_be_direct(const struct client *client, const struct operation *operation)
 {
     const size_t bytes = operation->write.value.bytes;
-    if (client_last_seen(client, operation->key).has_lost && operation->hold.id == 0)
+    if (seen_tags_get(&client->seen_tags, operation->key).has_lost && operation->hold.id == 0)
         return false;
     return operation->write.is_conditional && (bytes > 0 || PLANTED(PLANT_DIRECT_DELETE)) &&
            bytes <= DIRECT_VALUE_BYTES_MAX && operation->decision.ballot.w == 0 && !operation->write.may_have_effect &&

@@ -221,7 +221,7 @@ static void submit_write(struct client *client, struct operation *operation, con
     if (op->kind == CLIENT_DEL)
         operation->write.growth = GROWTH_IRRELEVANT;
     operation->write.lacks_room = operation->write.is_measuring = false;
-    operation->write.is_stale = operation->write.may_have_effect = false;
+    operation->write.is_stale = operation->write.may_have_effect = operation->write.is_ruled_out = false;
     chain_join(client, operation);
 }
 

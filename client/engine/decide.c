@@ -300,6 +300,7 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         else
             report_own(operation, attempts->version);
     }
+    operation->write.is_ruled_out = false;
     if (tag_is_zero(attempts->first))
         attempts->first = attempts->version;
     attempts->last_tag = decision->step == DECISION_BASED ? found_tag(operation) : decision->ballot;
@@ -320,14 +321,15 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
 static void note_seen(struct client *client, struct operation *operation, struct tag applied)
 {
     const struct decision *decision = &operation->decision;
-    struct seen_tag seen = {key_hash(operation->key), found_tag(operation), found_visible_tag(operation),
-                            client_last_seen(client, operation->key).has_lost};
+    struct seen_tag seen = seen_tags_get(&client->seen_tags, operation->key);
+    seen.tag = found_tag(operation);
+    seen.version = found_visible_tag(operation);
     if (operation_is_write(operation))
         seen.has_lost = tag_is_zero(applied) || decision->pause_count > 0 || operation->hold.id != 0;
     else if (operation->hold.id != 0) /* The holder's claim need not spare the write that the hold has interrupted. */
         seen.tag = tag_max(seen.tag, tag_max(decision->newest, decision->promised));
     operation->outcome.is_contested = seen.has_lost;
-    client->seen_tags[seen.key_hash % SEEN_TAG_COUNT] = seen;
+    seen_tags_set(&client->seen_tags, seen);
 }
 
 static void finish(struct client *client, struct operation *operation, struct tag applied, uint64_t now_ns)
@@ -473,6 +475,10 @@ static void choose_step(struct client *client, struct operation *operation, uint
     const struct tag applied = found_applied_version(operation);
     /* A put of this write that is not in the lineage could still be picked up, until a larger tag is complete. */
     const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
+    const bool is_outvoted =
+        carried->view && carried->is_complete && tag_compare(found_tag(operation), decision->attempts.last_tag) > 0;
+    if (has_open_put && is_outvoted && !found_may_lack_write(operation))
+        operation->write.is_ruled_out = true;
     const bool waits = must_wait(client, operation, applied);
     decision->will_write =
         is_write && tag_is_zero(applied) && !waits &&
@@ -500,9 +506,7 @@ static void choose_step(struct client *client, struct operation *operation, uint
         decision->wants_value |= operation->kind == CLIENT_GET;
         forget_found(operation);
         look(client, operation, now_ns);
-    } else if (!carried->view || is_hasty ||
-               (carried->is_complete &&
-                (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
+    } else if (!carried->view || is_hasty || (has_open_put ? is_outvoted : carried->is_complete)) {
         finish(client, operation, applied, now_ns);
     } else if (may_be_complete_before(operation)) {
         ask_parent(client, operation, DECISION_COMPARE, now_ns);
@@ -588,6 +592,9 @@ static void measure(struct client *client, struct operation *operation, uint64_t
 static void meet_overrun(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (operation_is_write(operation) && operation->write.is_retried && !operation->write.may_have_effect) {
+        struct seen_tag seen = seen_tags_get(&client->seen_tags, operation->key);
+        seen.has_lost = true;
+        seen_tags_set(&client->seen_tags, seen);
         operation_give_up(client, operation, AREG_ESTALE);
         return;
     }
@@ -628,8 +635,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
 static void init_decision(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    *decision =
-        (struct decision){.newest = tag_max(client_last_seen(client, operation->key).tag, operation->timer_tag)};
+    *decision = (struct decision){
+        .newest = tag_max(seen_tags_get(&client->seen_tags, operation->key).tag, operation->timer_tag)};
     if (!operation_is_write(operation))
         return;
     decision->newest = tag_max(decision->newest, operation->write.tag_floor);
@@ -642,7 +649,7 @@ static void init_decision(struct client *client, struct operation *operation)
 static bool has_old_base(const struct client *client, const struct operation *operation)
 {
     return operation->write.is_conditional && tag_is_zero(operation->timer_tag) &&
-           tag_compare(operation->write.expected_tag, client_last_seen(client, operation->key).version) < 0;
+           tag_compare(operation->write.expected_tag, seen_tags_get(&client->seen_tags, operation->key).version) < 0;
 }
 
 void decide_begin_rescue(struct client *client, struct operation *operation, struct tag version_floor, uint64_t now_ns)

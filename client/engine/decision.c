@@ -46,7 +46,8 @@ static void keep_found(struct operation *operation)
     if (decision->step == DECISION_CLAIM) {
         decision->ballot = ask->granted;
         decision->dead_min = tag_after(ask->tag);
-        end_claim(decision, !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS));
+        const bool is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN);
+        end_claim(decision, is_granted || PLANTED(PLANT_CAS_COVERS));
     }
     if (ask->chosen < 0 && decision->origin != ORIGIN_HERE && decision->step != DECISION_INHERIT)
         return;

@@ -51,6 +51,7 @@
 #include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
+#include "client/engine/seen_tags.h"
 #include "core/base/hedge.h"
 #include "core/base/random.h"
 #include "core/base/timer_heap.h"
@@ -216,13 +217,6 @@ struct carried {
     bool is_complete;          /* an operation with this tag has completed */
 };
 
-struct seen_tag {
-    uint64_t key_hash;
-    struct tag tag;
-    struct tag version;
-    bool has_lost; /* the handle's last write of the key was stale, or has needed a pause or a hold */
-};
-
 struct listing_page {
     struct slice page; /* counted */
     bool has_more;
@@ -296,6 +290,7 @@ struct operation {
             bool is_conditional;
             bool is_zero_exact;
             bool is_retried;
+            bool is_ruled_out;       /* none of its puts so far can take effect any more */
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
             struct tag tag_floor;    /* the caller's; the new tag will be larger, */
             struct tag newest;       /* and larger than the largest tag seen so far */
@@ -475,20 +470,12 @@ struct client {
     struct client_watches watches;
     struct asked_holds holds;
     struct client_counters counters;
-    struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
-    struct own_put **own_puts;                 /* likewise; NULL before the first intent */
+    struct seen_tags seen_tags;
+    struct own_put **own_puts; /* likewise; NULL before the first intent */
     struct bases bases;
 
     struct known_directories directories[HOST_COUNT_MAX]; /* by the host's position in the cluster file */
 };
-
-/** What the handle's last operation on this key has found; zero: unknown. */
-static inline struct seen_tag client_last_seen(const struct client *client, struct slice key)
-{
-    const uint64_t hash = key_hash(key);
-    const struct seen_tag *seen = &client->seen_tags[hash % SEEN_TAG_COUNT];
-    return seen->key_hash == hash ? *seen : (struct seen_tag){0};
-}
 
 /* chain.c */
 void chain_join(struct client *client, struct operation *write);

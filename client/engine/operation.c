@@ -587,6 +587,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
 
 void operation_give_up(struct client *client, struct operation *operation, enum areg_error error)
 {
-    const bool may_have_effect = operation_is_write(operation) && operation->write.may_have_effect;
+    const bool may_have_effect =
+        operation_is_write(operation) && operation->write.may_have_effect && !operation->write.is_ruled_out;
     operation_end(client, operation, may_have_effect ? AREG_EMAYBE : error);
 }

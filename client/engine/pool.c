@@ -93,7 +93,7 @@ enum areg_error client_use_pool(struct client *client, const char *name)
     client->search.old_serial = client->map ? u64_max(client->map->serial, client->news.serial) : 0;
     client->search.is_void = client->search.lookup != NULL;
     client->search.error = AREG_OK;
-    memset(client->seen_tags, 0, sizeof client->seen_tags);
+    memset(&client->seen_tags, 0, sizeof client->seen_tags);
     return AREG_OK;
 }
 

@@ -193,6 +193,22 @@ static void a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one(vo
     }
 }
 
+static void a_direct_put_behind_an_intent_times_out_with_a_certain_failure_only_if_that_is_complete(void **state)
+{
+    (void)state;
+    for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
+        struct lineage lineage;
+        open_and_read("ec:2+1", "012");
+        lineage_init_child(&lineage, (struct slice){0}, rival_tag(101));
+        lineage_add_attributes(
+            &lineage, &(struct attributes){.has_visible_tag = true, .visible_tag = old_tag, .intent.timer_ms = 1000});
+        world_hold_lineage(0, is_complete ? "012" : "01", "k", rival_tag(101), rival_value, &lineage);
+        struct client_op op = put_on(old_tag);
+        op.deadline_ns = world.now_ns + 500 * MS;
+        assert_int_equal(world_do(op, "k"), is_complete ? AREG_EUNAVAIL : AREG_EMAYBE);
+    }
+}
+
 /* ---------------------------------------------------------------- brief lineages */
 
 static unsigned whole_count;
@@ -248,6 +264,7 @@ int main(void)
         TEST(a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims),
         TEST(a_member_that_declines_gets_an_ordinary_put_after_k_others_have_taken_it),
         TEST(a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one),
+        TEST(a_direct_put_behind_an_intent_times_out_with_a_certain_failure_only_if_that_is_complete),
         TEST(a_read_asks_one_member_for_lineages_and_a_direct_put_builds_on_that_one),
         TEST(a_brief_lineage_is_neither_written_back_nor_built_on),
     };
