@@ -316,9 +316,9 @@ struct areg_request {
  *           rounds, n/k values sent. DEL, STAT: no value. Outside plain pools, concurrent writers of one register
  *           take turns, which costs further rounds. In a decided pool, hosts flush in both rounds of a write, and a
  *           third round is needed if the handle has not seen the register's latest tag. Outside plain pools, a PUT
- *           of up to 16 KiB takes one round if the handle has just read or written its `base`, and if 2k > n. While
- *           members of an ec pool are down, a PUT also sends their fragments to other members, which may take a
- *           further round.
+ *           of up to 16 KiB takes one round if the handle has read or written its `base` within about 20 ms, 2k > n,
+ *           and no others compete for the register. While members of an ec pool are down, a PUT also sends their
+ *           fragments to other members, which may take a further round.
  */
 AREG_API enum areg_error areg_submit(struct areg_client *client, const struct areg_request *requests, size_t count,
                                      uint64_t *ids) AREG_MUST_USE;
