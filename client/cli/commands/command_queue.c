@@ -351,6 +351,6 @@ static enum exit_code run_queue(struct call *call)
 
 const struct command command_queue = {
     .name = "queue",
-    .summary = "push, list, retry or drop the jobs of a queue, or delete it",
+    .summary = "push, count, list, retry or drop the jobs of a queue, or delete it",
     .run = run_queue,
 };
