@@ -108,6 +108,27 @@ static void damaged_attributes_are_invalid_or_can_be_read(void **state)
     }
 }
 
+static void a_brief_lineage_keeps_the_version_and_the_attributes(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * WRITER_COUNT_MAX; i++) {
+        const unsigned writer_count = 1 + i / 2;
+        struct lineage whole = {0};
+        struct lineage brief;
+        for (uint64_t z = 1; z <= writer_count; z++)
+            extend(&whole, version_of(z, z));
+        lineage_add_attributes(&whole, &(struct attributes){.ttl_ms = i % 2 * 1000});
+        lineage_init_brief(&brief, lineage_slice(&whole));
+        const struct tag version = version_of(writer_count, writer_count);
+        assert_true(lineage_is_valid(lineage_slice(&brief), version));
+        assert_true(tag_equal(lineage_version(lineage_slice(&brief), TAG_ABOVE_ALL), version));
+        assert_int_equal(lineage_attributes(lineage_slice(&brief)).ttl_ms, i % 2 * 1000);
+        assert_int_equal(lineage_writer_count(lineage_slice(&brief)), 1);
+        assert_int_equal(lineage_may_be_brief(lineage_slice(&brief)), writer_count > 1);
+        assert_false(lineage_may_be_brief(lineage_slice(&whole)));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +136,7 @@ int main(void)
         cmocka_unit_test(a_plain_entry_has_its_tag_as_its_version),
         cmocka_unit_test(a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid),
         cmocka_unit_test(attributes_belong_to_one_version),
+        cmocka_unit_test(a_brief_lineage_keeps_the_version_and_the_attributes),
         cmocka_unit_test(damaged_attributes_are_invalid_or_can_be_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
