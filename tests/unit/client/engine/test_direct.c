@@ -59,6 +59,14 @@ static void a_create_after_a_read_of_the_absent_key_takes_one_round(void **state
     EXPECT(put_on(TAG_ZERO), AREG_OK, "direct");
 }
 
+static void a_read_of_another_key_leaves_the_base_of_the_first(void **state)
+{
+    (void)state;
+    open_and_read("ec:2+1", "012");
+    assert_int_equal(world_do(get, "another"), AREG_ENOTFOUND);
+    EXPECT(put_on(old_tag), AREG_OK, "direct");
+}
+
 static void the_base_is_the_tag_of_the_entry_and_not_its_version(void **state)
 {
     (void)state;
@@ -161,7 +169,9 @@ static void a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims(vo
     for (unsigned is_smaller = 0; is_smaller <= 1; is_smaller++) {
         open_and_read("ec:2+1", "012");
         rounds.before[0] = is_smaller ? rival_writes_a_smaller_tag : rival_writes;
+        const uint64_t begin_ns = world.now_ns;
         EXPECT(put_on(old_tag), AREG_ESTALE, "direct, pause, look");
+        assert_in_range(world.now_ns - begin_ns, 0, 10 * MS); /* It has waited for no late member. */
         assert_true(tag_equal(world_newest(0, 0, "k")->tag, world.done.tag));
         EXPECT(put_on(world.done.tag), AREG_OK, "claim, put");
         EXPECT(put_on(world.done.tag), AREG_OK, "direct");
@@ -171,13 +181,15 @@ static void a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims(vo
 static void a_member_that_declines_gets_an_ordinary_put_after_k_others_have_taken_it(void **state)
 {
     (void)state;
-    open_and_read("ec:2+1", "012");
-    world_hold(0, "0", "k", rival_tag(101), rival_value);
-    EXPECT(put_on(old_tag), AREG_OK, "direct+put");
-    assert_int_equal(world.done.rounds, 2);
-    assert_true(world_holds(0, "012", "k", world.done.tag, own_value));
-    assert_int_equal(world_record(0, 0, "k")->entry_count, 2); /* The abandoned write is dead. */
-    assert_int_equal(world_record(0, 1, "k")->handoff_count, 0);
+    for (unsigned decliner = 0; decliner <= 2; decliner += 2) { /* It answers before or after the others. */
+        open_and_read("ec:2+1", "012");
+        world_hold(0, decliner ? "2" : "0", "k", rival_tag(101), rival_value);
+        EXPECT(put_on(old_tag), AREG_OK, "direct+put");
+        assert_int_equal(world.done.rounds, 2);
+        assert_true(world_holds(0, "012", "k", world.done.tag, own_value));
+        assert_int_equal(world_record(0, decliner, "k")->entry_count, 2); /* The abandoned write is dead. */
+        assert_int_equal(world_record(0, 1, "k")->handoff_count, 0);
+    }
 }
 
 static void a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one(void **state)
@@ -254,6 +266,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_write_on_a_value_that_was_just_read_or_written_takes_one_round),
         TEST(a_create_after_a_read_of_the_absent_key_takes_one_round),
+        TEST(a_read_of_another_key_leaves_the_base_of_the_first),
         TEST(the_base_is_the_tag_of_the_entry_and_not_its_version),
         TEST(a_code_whose_k_members_are_no_majority_needs_a_claim),
         TEST(deletes_blind_puts_and_empty_or_large_values_need_a_claim),

@@ -1,4 +1,5 @@
 /* What a member of a decided configuration promises, refuses and lists. */
+#include "core/base/time_units.h"
 #include "core/register/key_page.h"
 #include "tests/unit/fixture/requests.h"
 
@@ -15,6 +16,13 @@ static int open_decided(void **state)
 {
     (void)state;
     open_host(&host, TWO_POOLS_FIRST_DECIDED, 1);
+    return 0;
+}
+
+static int open_ec(void **state)
+{
+    (void)state;
+    open_host(&host, TWO_POOLS_FIRST_DECIDED_EC, 1);
     return 0;
 }
 
@@ -104,6 +112,34 @@ static void a_full_host_grants_only_claims_that_need_no_room(void **state)
     assert_int_equal(test_host_counters(&host).invalid, 0);
 }
 
+static void a_host_offers_direct_puts_soon_after_it_has_room_and_not_before(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        const bool has_room = i % 2;
+        store_set_quota(host.store, has_room ? 0 : 1, 0);
+        host.now_ns += 10 * MS;
+        list(&host, DECIDED_SHARD, "k");
+        assert_int_equal(reply.offers_direct, has_room);
+    }
+    list(&host, PLAIN_SHARD, "k");
+    assert_false(reply.offers_direct);
+}
+
+static void a_direct_put_of_an_empty_value_or_in_a_plain_pool_is_invalid(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        struct lineage lineage;
+        struct request request = put_to(i == 0 ? PLAIN_SHARD : DECIDED_SHARD, "k", tag_of(5), i == 1 ? 0 : 100);
+        lineage_init_child(&lineage, (struct slice){0}, tag_of(5));
+        request.kind = MESSAGE_DIRECT_PUT;
+        request.put_data.entry.value_bytes *= i == 0 ? 1 : 2; /* k of the pool */
+        request.put_data.entry.lineage = i == 0 ? (struct slice){0} : lineage_slice(&lineage);
+        assert_int_equal(write_one(&host, request), i < 2 ? REPLY_INVALID : REPLY_OK);
+    }
+}
+
 static void requests_for_the_other_kind_of_pool_are_invalid(void **state)
 {
     (void)state;
@@ -170,6 +206,10 @@ int main(void)
         DECIDED(a_writer_that_has_missed_a_put_gets_no_promise),
         DECIDED(puts_that_never_complete_do_not_push_out_the_value),
         DECIDED(a_full_host_grants_only_claims_that_need_no_room),
+        cmocka_unit_test_setup_teardown(a_host_offers_direct_puts_soon_after_it_has_room_and_not_before, open_ec,
+                                        close_decided),
+        cmocka_unit_test_setup_teardown(a_direct_put_of_an_empty_value_or_in_a_plain_pool_is_invalid, open_ec,
+                                        close_decided),
         DECIDED(requests_for_the_other_kind_of_pool_are_invalid),
         DECIDED(a_listing_shows_the_version_of_a_value_that_was_put_again),
         DECIDED(attributes_are_refused_if_unknown_or_outside_a_transactional_pool),
