@@ -659,7 +659,8 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
     /* After a move's get-data, and after a granted claim, a put follows anyway. */
     const bool will_put = ask->link.bytes > 0 || ask->is_forced || (ask->is_claim && !ask->is_denied);
     const bool may_become = !complete && !ask_sees_next(ask) && !SWITCHED_OFF(ABLATION_ONE_ROUND_READ);
-    const struct voters awaited = voters_minus(ask_missing(ask), ask->absent);
+    /* A repair hands fragments back to a member that has just returned. */
+    const struct voters awaited = ask->is_for_repair ? ask_missing(ask) : voters_minus(ask_missing(ask), ask->absent);
     if (may_become && !will_put && awaited.bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
         /* Where reads ask fewer members than writes, their replies alone cannot show that a write is complete. */
         if (code_hands_off(ask->config->code) ||

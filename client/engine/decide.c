@@ -326,8 +326,8 @@ static void note_seen(struct client *client, struct operation *operation, struct
     seen.version = found_visible_tag(operation);
     if (operation_is_write(operation))
         seen.has_lost = tag_is_zero(applied) || decision->pause_count > 0 || operation->hold.id != 0;
-    else if (operation->hold.id != 0) /* The holder's claim need not spare the write that the hold has interrupted. */
-        seen.tag = tag_max(seen.tag, tag_max(decision->newest, decision->promised));
+    const bool is_held_read = !operation_is_write(operation) && operation->hold.id != 0;
+    seen.interrupted = is_held_read ? tag_max(decision->newest, decision->promised) : TAG_ZERO;
     operation->outcome.is_contested = seen.has_lost;
     seen_tags_set(&client->seen_tags, seen);
 }
@@ -635,11 +635,11 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
 static void init_decision(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    *decision = (struct decision){
-        .newest = tag_max(seen_tags_get(&client->seen_tags, operation->key).tag, operation->timer_tag)};
+    const struct seen_tag seen = seen_tags_get(&client->seen_tags, operation->key);
+    *decision = (struct decision){.newest = tag_max(seen.tag, operation->timer_tag)};
     if (!operation_is_write(operation))
         return;
-    decision->newest = tag_max(decision->newest, operation->write.tag_floor);
+    decision->newest = tag_max(tag_max(decision->newest, seen.interrupted), operation->write.tag_floor);
     if (operation->write.is_conditional && operation->write.expected_tag.z < BASE_Z_MAX)
         decision->newest = tag_max(decision->newest, operation->write.expected_tag);
     if (operation->write.may_have_effect)

@@ -11,7 +11,8 @@ struct seen_tag {
     uint64_t key_hash;
     struct tag tag;
     struct tag version;
-    bool has_lost; /* the handle's last write of the key was stale, or has needed a pause or a hold */
+    struct tag interrupted; /* after a read with a hold: the largest tag or promise, which the holder need not spare */
+    bool has_lost;          /* the handle's last write of the key was stale, or has needed a pause or a hold */
 };
 
 struct seen_tags {

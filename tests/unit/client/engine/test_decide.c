@@ -554,7 +554,7 @@ static void a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put(void **s
     EXPECT(with_hold(stat), AREG_OK, "look, look");
     EXPECT(with_hold(put_on(rival_tag(50))), AREG_ESTALE, "look");
     EXPECT(with_hold((struct client_op){.kind = CLIENT_GET, .access.sees_intents = true}), AREG_OK, "fetch");
-    EXPECT(with_hold(put()), AREG_OK, "claim, claim, put");
+    EXPECT(with_hold(put()), AREG_OK, "claim, put"); /* above the claim that the read has seen */
 }
 
 static void a_round_asks_only_a_quorum_unless_it_has_a_hold_or_other_operations_run(void **state)

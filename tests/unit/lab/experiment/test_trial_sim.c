@@ -205,7 +205,7 @@ static void updates_in_a_decided_pool_survive_a_change_of_all_shards(void **stat
         const struct load_tally *updates = &result.kinds[LOAD_UPDATE];
         assert_int_equal(result.kinds[LOAD_WRITE].latency_ns.count, 0);
         assert_true(updates->errors[AREG_OK] > 20 && updates->errors[AREG_ESTALE] > 0);
-        assert_true(result.rounds[LOAD_UPDATE] >= 3 && result.received_values[LOAD_UPDATE] >= 1);
+        assert_true(result.rounds[LOAD_UPDATE] >= 2 && result.received_values[LOAD_UPDATE] >= 1);
         assert_false(result.notes[0].has_failed);
         assert_true(result.stored_values_rest == 5);
         measurement_fini(&result);
