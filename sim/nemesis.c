@@ -303,6 +303,19 @@ bool nemesis_may_renew(const struct sim *sim, uint32_t host_index)
     return true;
 }
 
+/*
+ * A proposal that lacks members may be decided much later. A restored host cannot join late, so those members may turn
+ * out to be lost, too.
+ */
+static bool needs_all_joined(const struct sim *sim, uint32_t number)
+{
+    const struct sim_config *config = config_of(sim, number);
+    const struct code code = config->config.code;
+    return fault_is_on(sim, FAULT_RESTORE) && config->config.index > 0 &&
+           code_is_quorum(code, QUORUM_WRITE, config->joined) &&
+           code_spare_count(code, voters_common(members_sound(sim, number), config->joined)) <= 0;
+}
+
 bool nemesis_may_lose(const struct sim *sim, uint32_t host_index)
 {
     for (uint32_t i = 0; i < sim->config_count; i++) {
@@ -317,6 +330,8 @@ bool nemesis_may_lose(const struct sim *sim, uint32_t host_index)
         if (forgotten_count(sim, i) >= code_tolerance(config->config.code))
             return false;
         if (!has_rotted(config, host_index) && code_spare_count(config->config.code, members_sound(sim, i)) <= 0)
+            return false;
+        if (voters_count(config->joined) < config->config.member_count && needs_all_joined(sim, i))
             return false;
     }
     return true;
