@@ -537,7 +537,7 @@ bool backlog_gets_job(const struct stored_queue *queue, size_t more_bytes)
     return queue->backlog.count > 0 || queue->jobs.bytes + more_bytes >= FRONT_BYTES;
 }
 
-/* A push that asks for partitions where there are none is left to the edit, which refuses it. */
+/* False if the push asks for partitions and the queue has none. The edit then refuses the push. */
 bool backlog_gets_push(const struct machine *machine, const struct stored_queue *queue)
 {
     return queue_becomes_long(machine, queue) && machine->request.delay_ms == 0 && backlog_gets_job(queue, 0) &&

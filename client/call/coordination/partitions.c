@@ -21,7 +21,7 @@ enum {
     ID_FACTOR = 100,
     /* A token has `count + index` above these bits, and so it differs from all tokens of other registers. */
     TOKEN_BITS = 56,
-    /* After a plain delete or an import has replaced a root, pushes may go on to its partitions for so long. */
+    /* A handle trusts the number of partitions for this long, even if a delete or an import has replaced the root. */
     HINT_MS = 2000,
     PATIENCE_MS_MIN = 500,
     PATIENCE_ROUND_COUNT = 4,
