@@ -87,18 +87,23 @@ struct job_route partitions_route_of(const struct areg_call_request *request)
                               .key_hash = key.at ? (uint32_t)key_hash(key) : 0};
 }
 
+/* The detail of a fault is static. */
+#define REFUSAL(count) [count] = {AREG_EINVAL, "the queue has " #count " partitions; " REFUSAL_END}
+#define REFUSAL_END "the job was not added. Push it with that number or with none, or use a new queue"
+
 struct call_fault partitions_check_push(struct stored_root root, struct job_route route)
 {
+    static const struct call_fault refusals[] = {REFUSAL(2),  REFUSAL(4),  REFUSAL(8),
+                                                 REFUSAL(16), REFUSAL(32), REFUSAL(64)};
+    _Static_assert(sizeof refusals / sizeof refusals[0] == AREG_PARTITION_COUNT_MAX + 1, "each number has a refusal");
     if (root.is_deleting)
         return (struct call_fault){AREG_EBUSY, QUEUE_DELETING_TEXT};
     if (route.partition_count == 0 || route.partition_count == root.partition_count)
         return (struct call_fault){0};
-    return (struct call_fault){
-        AREG_EINVAL, root.partition_count == 0
-                         ? "the queue has no partitions, and keeps its order; the job was not added. Push it without "
-                           "partitions, or use a new queue"
-                         : "the queue has another number of partitions; the job was not added. Push it without that "
-                           "number, or use a new queue"};
+    if (root.partition_count > 0)
+        return refusals[root.partition_count];
+    return (struct call_fault){AREG_EINVAL, "the queue has no partitions, and keeps its order; the job was not added. "
+                                            "Push it without partitions, or use a new queue"};
 }
 
 bool partitions_are_live(struct slice root, uint32_t count)
