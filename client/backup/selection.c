@@ -2,6 +2,7 @@
 
 #include "client/backup/logs.h"
 #include "client/call/coordination/partition_keys.h"
+#include "client/call/coordination/stored.h"
 #include "core/register/envelope.h"
 #include "core/register/key.h"
 
@@ -145,8 +146,10 @@ static bool make_key(struct selection *selection, const struct renaming *renamin
     if (is_object)
         return object_key_parse(key_copy_slice(key), &place) && place.level == OBJECT_NAME;
     const struct export_record renamed = {.key = key_copy_slice(key), .flags = record->flags};
-    return (!(record->flags & EXPORT_IN_LOG) && partition_of_key(record->key).count == 0) ||
-           is_log_name(unit_key(&renamed));
+    const struct slice name = unit_key(record);
+    if (partition_of_key(name).count > 0 && renaming->from.bytes <= partition_queue_key(name).bytes)
+        return partition_of_key(unit_key(&renamed)).count > 0;
+    return !(record->flags & EXPORT_IN_LOG) || is_log_name(unit_key(&renamed));
 }
 
 /* ---------------------------------------------------------------- encrypted values */
@@ -258,6 +261,20 @@ static bool rebind(struct selection *selection, struct export_record *record)
 
 /* ---------------------------------------------------------------- records */
 
+/* Whether this is the root of a queue whose partitions have no valid keys under the new name. */
+static bool loses_partitions(struct selection *selection, const struct export_record *record)
+{
+    __attribute__((cleanup(slice_unref))) struct slice plain = {0};
+    struct stored_root root;
+    if (record->kind != EXPORT_PUT || (record->flags & (EXPORT_OBJECTS | EXPORT_IN_LOG)) ||
+        partitioned_name_is_valid(key_copy_slice(&selection->key)))
+        return false;
+    if (!is_sealed(record->value))
+        return stored_root_decode(record->value, &root);
+    return reveal(selection->backup, record->pool.name, record->key, record->value, &plain) &&
+           stored_root_decode(plain, &root);
+}
+
 bool selection_filter(struct selection *selection, struct export_record *record)
 {
     const bool is_object = record->flags & EXPORT_OBJECTS;
@@ -268,7 +285,7 @@ bool selection_filter(struct selection *selection, struct export_record *record)
     selection->found_count++;
     if (!selection->is_renamed || !selection->backup->port)
         return true;
-    if (!make_key(selection, renaming, record)) {
+    if (!make_key(selection, renaming, record) || loses_partitions(selection, record)) {
         if (record->kind == EXPORT_PUT)
             backup_problem(selection->backup, problem_of_key(AREG_PROBLEM_SKIPPED, name),
                            "under the new prefix, its key would be empty or too long");
