@@ -18,8 +18,11 @@ static bool delete_registers(struct log_remover *remover, struct slice name, con
 enum log_removal log_remove(struct log_remover *remover, struct slice name)
 {
     const enum areg_error error = remover->read_tail(remover, name);
-    if (error && error != AREG_ECORRUPT)
-        return LOG_UNTOUCHED;
+    return error && error != AREG_ECORRUPT ? LOG_UNTOUCHED : log_remove_unread(remover, name);
+}
+
+enum log_removal log_remove_unread(struct log_remover *remover, struct slice name)
+{
     if (!delete_registers(remover, name, LOG_KEY_RECORD) || !delete_registers(remover, name, LOG_KEY_PART))
         return LOG_PARTLY_REMOVED;
     return remover->delete_key(remover, name) ? LOG_REMOVED : LOG_PARTLY_REMOVED;

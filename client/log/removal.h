@@ -31,5 +31,7 @@ enum log_removal {
 
 /** The log's clients must be stopped. A log that does not exist counts as removed. */
 enum log_removal log_remove(struct log_remover *remover, struct slice name) MUST_USE;
+/** The same without reading the head, which may hold anything. `name` must be valid for a log. */
+enum log_removal log_remove_unread(struct log_remover *remover, struct slice name) MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/log.h"
 
+#include "client/call/coordination/partition_keys.h"
 #include "client/cli/commands/batch.h"
 #include "client/log/removal.h"
 #include "core/text/json_writer.h"
@@ -252,12 +253,47 @@ static bool delete_key(struct log_remover *calls, struct slice key)
     return remover->error == AREG_OK;
 }
 
+struct leftovers {
+    size_t key_bytes;                                     /* of each partition of the queue */
+    struct partition found[2 * AREG_PARTITION_COUNT_MAX]; /* at `count + index` */
+};
+
+/* The registers of a partition's backlog have its key, a zero byte and a suffix. */
+static bool note_partition(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
+{
+    (void)tag;
+    struct leftovers *leftovers = arg;
+    const struct slice owner = slice_borrow(key, strnlen(key, key_bytes));
+    const struct partition partition = partition_of_key(owner);
+    if (owner.bytes == leftovers->key_bytes)
+        leftovers->found[partition.count + partition.index] = partition;
+    return true;
+}
+
+/* A queue whose own register is lost or deleted has left its partitions behind. Their number is unknown. */
+static enum log_removal remove_partitions(struct remover *remover, struct slice name)
+{
+    char room[AREG_LOG_NAME_BYTES_MAX];
+    const struct slice key = partition_key(name, (struct partition){0}, room);
+    struct leftovers leftovers = {.key_bytes = key.bytes};
+    remover->error =
+        areg_list(remover->client, key.at, name.bytes + PARTITION_MARK_BYTES, NULL, note_partition, &leftovers);
+    enum log_removal removal = remover->error ? LOG_PARTLY_REMOVED : LOG_REMOVED;
+    for (unsigned i = 0; i < 2 * AREG_PARTITION_COUNT_MAX && removal == LOG_REMOVED; i++)
+        if (leftovers.found[i].count > 0)
+            removal = log_remove_unread(&remover->calls, partition_key(name, leftovers.found[i], room));
+    return removal;
+}
+
 static enum exit_code delete_log(const struct call *call, struct areg_client *client)
 {
     const char *log = call->words[0];
     char why[CLI_WHY_BYTES];
     struct remover remover = {.calls = {read_tail, delete_prefix, delete_key}, .call = call, .client = client};
-    const enum log_removal removal = log_remove(&remover.calls, slice_borrow(log, strlen(log)));
+    const struct slice name = slice_borrow(log, strlen(log));
+    enum log_removal removal = log_remove(&remover.calls, name);
+    if (removal == LOG_REMOVED && partitioned_name_is_valid(name))
+        removal = remove_partitions(&remover, name);
     if (removal == LOG_UNTOUCHED)
         return cli_fail_why(call, remover.error, detail_of(client));
     if (removal == LOG_PARTLY_REMOVED && remover.batch_code)
@@ -289,7 +325,8 @@ static const struct command command_log_del = {
     .synopsis = "del [FLAG...] LOG",
     .summary = "remove a log with all its records",
     .text = "Delete all registers of LOG, even if some are lost. Stop the log's clients first. The next append begins\n"
-            "a new log, at position 1.",
+            "a new log, at position 1.\n\n"
+            "If LOG was a queue whose own register is lost or deleted, this removes its backlog or its partitions.",
     .examples = "  areg log del orders\n",
     .is_write = true,
     .word_count_min = 1,

@@ -208,6 +208,15 @@ static void print_status(const struct call *call, const struct areg_call *counts
     json_end_document(&json);
 }
 
+/* A queue without a push counts as empty in all calls, so this is no error. But its name may be mistyped. */
+static void warn_if_absent(const struct call *call, struct areg_client *client, const struct areg_call *counts)
+{
+    const char *key = call->words[0];
+    if (counts->partition_count + counts->waiting_count + counts->taken_count == 0 &&
+        areg_stat(client, key, strlen(key), NULL, NULL, NULL) == AREG_ENOTFOUND)
+        call_say(call, "there is no queue %s yet; check its name and its pool", cli_quote_key(call).text);
+}
+
 /* Unlike areg_queue_count(), a call tells the number of partitions. */
 static enum exit_code run_status(struct call *call)
 {
@@ -226,6 +235,8 @@ static enum exit_code run_status(struct call *call)
         code = cli_fail_why(call, counts->error, counts->detail);
     else
         print_status(call, counts);
+    if (!code && !call->flags.json)
+        warn_if_absent(call, client, counts);
     areg_call_free(counts);
     cli_close(call, client);
     return code;
@@ -237,7 +248,7 @@ static const struct command command_queue_status = {
     .summary = "count the partitions and the jobs",
     .text =
         "Print the number of partitions of QUEUE (0: it has none), of its waiting jobs, and of those that are taken\n"
-        "or delayed. Dead jobs are in neither count.",
+        "or delayed. Dead jobs are in neither count. A queue that does not exist counts as empty.",
     .examples = "  areg queue status thumbnails\n",
     .word_count_min = 1,
     .word_count_max = 1,
@@ -316,7 +327,7 @@ static const struct command command_queue_del = {
     .synopsis = "del [FLAG...] QUEUE",
     .summary = "remove a queue with all its jobs",
     .text = "Delete QUEUE with all its jobs, also the taken ones, and free their space. The next push begins a new\n"
-            "queue. If the register QUEUE itself is lost, \"areg log del QUEUE\" removes the rest.",
+            "queue. If the register QUEUE itself is lost or deleted, \"areg log del QUEUE\" removes the rest.",
     .examples = "  areg queue del thumbnails\n",
     .is_write = true,
     .word_count_min = 1,

@@ -132,7 +132,7 @@ class Calls(Case):
         for job in jobs:
             strict.push(job, order_key=job)
         self.queue.push(b"first")
-        for name, text in (self.name, "another number"), (self.prefix + "strict", "keeps its order"):
+        for name, text in (self.name, "has 4 partitions"), (self.prefix + "strict", "keeps its order"):
             self.assertRaisesRegex(areg.InvalidArgument, text, self.client.queue(name, partitions=8).push, b"")
             with self.assertRaisesRegex(areg.InvalidArgument, text):
                 self.client.transact(lambda txn: txn.push(name, b"", partitions=8))
@@ -278,6 +278,47 @@ class Commands(Case):
         self.assertEqual(cluster.areg("queue", "push", self.name, "x", "--partitions", 5).returncode, 2)
         must(cluster.areg("queue", "del", self.name))
         self.assertEqual(self.keys(), [])
+
+    def test_the_status_of_an_absent_queue_is_empty_and_has_a_hint(self) -> None:
+        absent = must(cluster.areg("queue", "status", self.name))
+        self.assertIn(b"there is no queue", absent.stderr)
+        self.client.queue(self.name).push(b"job")
+        drain(self.queue)
+        empty = must(cluster.areg("queue", "status", self.name))
+        self.assertEqual((empty.stdout, empty.stderr), (absent.stdout, b""))
+
+    def test_log_del_removes_the_partitions_that_a_plain_delete_has_left_and_no_others(self) -> None:
+        neighbours = [b"mail#partition.00of04x", b"mail#partition.notes", b"mail#partition.x#partition.00of02"]
+        for key in neighbours:
+            self.client[self.prefix.encode() + key] = b"other"
+        for count in 4, 64:
+            for job in numbered(12, LARGE):
+                self.connect().queue(self.name, partitions=count).push(job, order_key=job[:3] if count > 4 else "k")
+            keys = self.keys()
+            self.assertEqual((cluster.areg("log", "del", self.name).returncode, self.keys()), (2, keys))
+            must(cluster.areg("del", self.name))
+        must(cluster.areg("log", "del", self.name))
+        self.assertEqual(self.keys(), neighbours)
+
+    def test_an_import_skips_the_whole_queue_if_its_new_name_is_empty_or_too_long(self) -> None:
+        ring, file = cluster.dir / "renamed.values", cluster.dir / "renamed.areg"
+        must(harness.run([harness.program("areg-reconfig"), "keygen", "--values", ring]))
+        for values in "", ring:
+            queue = self.connect(values=values).queue(self.name, partitions=2)
+            command = ["env", f"AREG_SECURITY_VALUES={values}", cluster.program("areg"), "import", file]
+            command += ["--prefix", self.name]
+            for job in numbered(3, LARGE):
+                queue.push(job, order_key="k")
+            must(cluster.areg("export", self.prefix, "-o", file))
+            queue.delete()
+            for name in "", self.name.ljust(944, "x"):
+                result = harness.run([*command, "--to", name], cluster.seeds)
+                self.assertIn(b"empty or too long", result.stderr)
+                self.assertEqual((self.keys(), list(self.client.list_keys("#"))), ([], []))
+            must(harness.run([*command, "--to", name[:-1]], cluster.seeds))
+            longest = self.connect(values=values).queue(name[:-1])
+            self.assertEqual(drain(longest), numbered(3, LARGE))
+            longest.delete()
 
     def test_an_import_of_its_key_brings_a_whole_queue_from_a_chain_of_exports(self) -> None:
         jobs = numbered(40, 2000) + [b"large".ljust(LARGE)] * 4
