@@ -15,6 +15,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/engine/early_read.h"
 #include "core/base/check.h"
 
 #include <stdio.h>
@@ -86,6 +87,28 @@ bool directories_trust(const struct client *client, unsigned peer_index)
 
 /* ---------------------------------------------------------------- votes */
 
+/** What an operation has asked a peer. All zero: the peer is no member, or nothing is asked. */
+struct question {
+    const struct ask *ask;
+    const struct view *view;
+    const struct member *member;
+};
+
+/* An early read asks the predecessor, in which other directories may count than in the operation's configuration. */
+static struct question question_of(const struct client *client, const struct operation *operation, unsigned peer_index,
+                                   const struct reply *reply)
+{
+    if (!operation)
+        return (struct question){0};
+    const bool is_early = early_read_has_asked_for(operation, reply);
+    const struct view *view = is_early ? operation->decision.parent : operation->view;
+    const int index = is_early ? view_member_of_peer(client, view, peer_index)
+                               : operation_member_of_peer(client, operation, peer_index);
+    if (index < 0)
+        return (struct question){0};
+    return (struct question){is_early ? operation->early_read : &operation->ask, view, &view->config.members[index]};
+}
+
 /* A host answers these only in a configuration that it serves. */
 static bool is_vote(const struct reply *reply)
 {
@@ -114,9 +137,9 @@ static void remember_first(const struct peer_directory *directory)
  * A single voter may be the first that the client meets of a new cluster. But a quorum shares a member with the
  * quorums before it, whose directory the client has compared.
  */
-static void note_first_vote(struct client *client, const struct operation *operation)
+static void note_first_vote(struct client *client, const struct operation *operation, struct question question)
 {
-    const struct view *view = operation->view;
+    const struct view *view = question.view;
     struct voters voted = {0};
     for (unsigned i = 0; i < view->config.member_count; i++) {
         const struct client_peer *peer = &client->peers[view->peers[i]];
@@ -129,9 +152,9 @@ static void note_first_vote(struct client *client, const struct operation *opera
         struct peer_directory *directory = &client->peers[view->peers[i]].directory;
         if (voters_has(voted, i)) {
             remember_first(directory);
-        } else if (directory->late_op == 0 && operation->ask.members[i].is_awaited) {
+        } else if (directory->late_op == 0 && question.ask->members[i].is_awaited) {
             directory->late_op = operation->id;
-            directory->late_phase = operation->ask.phase;
+            directory->late_phase = question.ask->phase;
         }
     }
 }
@@ -221,10 +244,10 @@ enum directory_verdict directories_judge(struct client *client, unsigned peer_in
         return DIRECTORY_TAKE;
     if (reply->op != 0 && reply->op == directory->probe_op)
         return take_probe(directory, reply);
-    const int member_index = operation ? operation_member_of_peer(client, operation, peer_index) : -1;
-    const struct view *view = member_index >= 0 ? operation->view : NULL;
-    const bool is_present_vote = view && reply->phase == operation->ask.phase && is_vote(reply);
-    if (view && is_named(directory, &view->config.members[member_index])) {
+    const struct question question = question_of(client, operation, peer_index, reply);
+    const struct view *view = question.view;
+    const bool is_present_vote = view && reply->phase == question.ask->phase && is_vote(reply);
+    if (view && is_named(directory, question.member)) {
         if (is_present_vote)
             note_later_vote(client, view);
         return DIRECTORY_TAKE;
@@ -245,7 +268,7 @@ enum directory_verdict directories_judge(struct client *client, unsigned peer_in
     if (votes_in_first && is_late)
         remember_first(directory);
     else if (votes_in_first)
-        note_first_vote(client, operation);
+        note_first_vote(client, operation, question);
     return DIRECTORY_TAKE;
 }
 

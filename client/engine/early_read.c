@@ -45,12 +45,17 @@ static int member_of_peer(const struct client *client, const struct operation *o
     return operation->early_read ? view_member_of_peer(client, operation->decision.parent, peer_index) : -1;
 }
 
+bool early_read_has_asked_for(const struct operation *operation, const struct reply *reply)
+{
+    return operation->early_read && reply->phase == operation->early_read->phase && reply->kind == MESSAGE_GET_DATA;
+}
+
 bool early_read_take_reply(struct client *client, struct operation *operation, unsigned peer_index,
                            const struct reply *reply, uint64_t now_ns)
 {
     struct ask *ask = operation->early_read;
     const int member_index = member_of_peer(client, operation, peer_index);
-    if (member_index < 0 || reply->phase != ask->phase || reply->kind != MESSAGE_GET_DATA)
+    if (member_index < 0 || !early_read_has_asked_for(operation, reply))
         return false;
     peer_note_heard(client, peer_index);
     if (ask->state == ASK_WAITING && ask_receive(ask, now_ns, (unsigned)member_index, reply) != AREG_OK)

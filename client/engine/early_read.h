@@ -15,7 +15,9 @@ void early_read_begin(struct operation *operation, const struct ask_options *opt
 /** The next of its first requests; false: none is left. */
 bool early_read_next_send(struct client *client, struct operation *operation, uint64_t now_ns,
                           struct client_send *send);
-/** Returns whether the reply belongs to the early read. */
+/** Whether the operation has an early read, and this is a reply to it. */
+bool early_read_has_asked_for(const struct operation *operation, const struct reply *reply);
+/** Returns whether the early read has taken the reply. */
 bool early_read_take_reply(struct client *client, struct operation *operation, unsigned peer_index,
                            const struct reply *reply, uint64_t now_ns);
 /** As dispatch_resend(). */

@@ -196,6 +196,24 @@ static void a_clone_refuses_what_its_model_would(void **state)
     assert_refused(CLIENT_GET);
 }
 
+/* Host 2 has missed the value. The successor names the new directory of host 0, but that must not vote in c0. */
+static void an_early_read_counts_no_foreign_directory_that_the_successor_names(void **state)
+{
+    (void)state;
+    open_with_value(POOL_DECIDED, "rs:3,1", "012");
+    world_hold(0, "01", "missed", tag_of(100), (struct slice){0});
+    start_empty("0", AS_NEW_CLUSTER);
+    world_install(world_describe(0, "rs:3,1", "034"), "012");
+    assert_int_equal(run(CLIENT_PUT), AREG_OK);
+    world.hosts[1].is_silent = true;
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_GET}, "missed");
+    world_exchange(voters_all(3)); /* The predecessor replies first. */
+    assert_false(world_run(id, world.now_ns + 3000 * MS));
+    world.hosts[1].is_silent = false;
+    assert_true(world_run(id, world.now_ns + 5000 * MS));
+    assert_int_equal(world.done.error, AREG_OK);
+}
+
 /* ---------------------------------------------------------------- no false alarm */
 
 static void a_client_that_has_missed_the_rebuild_of_every_host_follows_at_once(void **state)
@@ -264,6 +282,7 @@ int main(void)
         CASE(a_change_of_the_new_cluster_does_not_end_the_refusal),
         CASE(a_client_that_has_only_used_a_later_configuration_notices_it_by_probes),
         CASE(a_clone_refuses_what_its_model_would),
+        CASE(an_early_read_counts_no_foreign_directory_that_the_successor_names),
         CASE(a_client_that_has_missed_the_rebuild_of_every_host_follows_at_once),
         CASE(an_outage_beside_a_host_that_has_lost_its_disk_is_only_an_outage),
         CASE(a_directory_that_never_voted_may_be_followed_by_one_that_does),
