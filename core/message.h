@@ -263,6 +263,7 @@ struct settle {
     uint32_t config_index; /* SUCCESSOR: of that configuration */
     struct tag tag;        /* TAG, VALUE: what the sender has found, as applications see it, */
     uint32_t value_bytes;  /* and its size */
+    bool has_no_holds;     /* never on the wire: the sender's key is denied holds */
 };
 
 /** An overrun read has found nothing. It names TAG_ABOVE_ALL, so the worker replies with its own result. */

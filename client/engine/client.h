@@ -119,6 +119,7 @@ struct hold_use {
     uint32_t time_ms;      /* of the hold, at least 1 */
     bool passes;           /* a write ignores other calls' holds, and a read waits only briefly */
     bool yields;           /* a write ends instead of waiting: see `has_yielded` */
+    bool is_denied;        /* an overrun read asks for no hold of its own */
     uint64_t pause_end_ns; /* set by the engine: until then, a write that passes still waits for an export's pause */
 };
 

@@ -172,7 +172,7 @@ void key_holds_note_overrun(struct client *client, struct operation *operation, 
 {
     const uint64_t begin_ns = operation->decision.step_ns;
     if (operation->is_overrun || wants_hold(operation, now_ns) || operation->kind == CLIENT_MOVE ||
-        now_ns < begin_ns + OVERRUN_NS_MIN)
+        operation->hold.is_denied || now_ns < begin_ns + OVERRUN_NS_MIN)
         return;
     operation->is_overrun = true;
     operation->has_own_hold = !operation->hold.id;

@@ -241,10 +241,11 @@ static void answer_allow(struct service *service, const struct sender *from, con
     slice_unref(&reply.payload);
 }
 
-static void pass_to_task(struct service *service, struct peer *from, const struct request *request)
+static void pass_to_task(struct service *service, const struct sender *from, const struct request *request)
 {
+    const struct request limited = guard_for_tasks(from->grant, request);
     service->figures.settle_count += request->kind == MESSAGE_SETTLE;
-    if (hand_over(service, from, service->requests, request, 1))
+    if (hand_over(service, from->peer, service->requests, &limited, 1))
         task_runner_nudge(service->runner);
 }
 
@@ -362,7 +363,7 @@ static void take_request(struct service *service, const struct sender *from, con
     else if (row.thread == THREAD_NETWORK)
         service_take_read(service, from->peer, request);
     else if (row.thread == THREAD_TASKS)
-        pass_to_task(service, from->peer, request);
+        pass_to_task(service, from, request);
     else
         take_write(service, from->peer, request);
 }

@@ -78,3 +78,11 @@ bool guard_awaits_map(const struct grant *grant, const struct map *map, const st
     return concerns_registers(request) && request->shard != MAP_SHARD && grant_limits(grant).pool_count > 0 &&
            (!map || shard_pool_number(request->shard) >= map->next_pool_number);
 }
+
+struct request guard_for_tasks(const struct grant *grant, const struct request *request)
+{
+    struct request limited = *request;
+    if (request->kind == MESSAGE_SETTLE)
+        limited.settle.has_no_holds = grant_limits(grant).has_no_holds;
+    return limited;
+}

@@ -12,5 +12,7 @@
 enum denial guard_judge(const struct grant *grant, const struct map *map, const struct request *request) MUST_USE;
 /** Whether the host needs a later map to know the request's pool. Then the request gets REPLY_BUSY, not a denial. */
 bool guard_awaits_map(const struct grant *grant, const struct map *map, const struct request *request);
+/** A permitted request as the tasks get it: with the sender's limits that still apply when they act for it. */
+struct request guard_for_tasks(const struct grant *grant, const struct request *request);
 
 #endif

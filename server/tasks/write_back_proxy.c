@@ -106,6 +106,7 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
     struct settle_item *batch[ITEM_COUNT];
     unsigned batch_count = 0;
     uint32_t value_bytes = 0;
+    bool has_holds = false;
     struct client_op op = {.kind = first->key.bytes > 0 ? CLIENT_STAT : CLIENT_RECONFIGURE,
                            .key = first->key,
                            .is_in_shard = true,
@@ -121,9 +122,12 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
             return;
         batch[batch_count++] = item;
         op.kind = item->needs_value ? CLIENT_GET : op.kind;
+        has_holds |= !item->asked.has_no_holds;
         op.deadline_ns = u64_min(op.deadline_ns, item->deadline_ns);
         value_bytes = item->asked.value_bytes > value_bytes ? item->asked.value_bytes : value_bytes;
     }
+    if (op.kind != CLIENT_RECONFIGURE) /* The members see only the worker's key, so they would grant a hold. */
+        op.access.hold.is_denied = !has_holds;
     uint64_t id = 0;
     const bool is_running = client_submit(client, now_ns, &op, &id) == AREG_OK;
     for (unsigned i = 0; i < batch_count; i++) {

@@ -115,7 +115,7 @@ static void forge(struct sim *sim, uint32_t client_index, uint32_t host_index, e
         request.put_data.entry = (struct entry){.tag = tag, .flags = ENTRY_TOMBSTONE};
     else if (kind == MESSAGE_SETTLE)
         request.settle = (struct settle){(enum settle_goal)random_below(&sim->random, SETTLE_VALUE + 1),
-                                         (uint32_t)random_below(&sim->random, forged.index + 1), tag, 0};
+                                         (uint32_t)random_below(&sim->random, forged.index + 1), tag, .value_bytes = 0};
     if (request_has_key(&request))
         request.key = slice_borrow(sim->keys[0].text, sim->keys[0].text_bytes);
     struct lineage lineage;
@@ -308,8 +308,9 @@ static enum areg_error pass_to_tasks(struct sim *sim, const struct sim_caller *f
     const uint64_t token = (process << TOKEN_FIELD_BITS | from->connection) << 1 | turn;
     /* As in aregd, the task runs after the network thread. */
     sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_CLIENT_WAKE, .a = agent, .b = sim->clients[agent].life});
+    const struct request limited = guard_for_tasks(&sim->clients[from->client_index].access.grant, request);
     const enum areg_error error =
-        tasks_request(sim->hosts[from->host_index].tasks, process_now(sim, agent), token, request);
+        tasks_request(sim->hosts[from->host_index].tasks, process_now(sim, agent), token, &limited);
     if (error != AREG_OK)
         connection_end_work(sim, from, turn, 1);
     return error;

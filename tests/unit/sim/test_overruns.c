@@ -1,5 +1,6 @@
 /* Distant reads end beside a near writer that never pauses (docs/internals/protocol.md, "An overrun read"). */
 #include "calm.h"
+#include "core/cluster/grant_limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -160,6 +161,26 @@ static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **sta
     calm_fini(&calm);
 }
 
+/* All workers are overrun, too, so they would ask for holds. */
+static void no_worker_makes_the_writer_wait_for_a_key_without_holds(void **state)
+{
+    (void)state;
+    struct calm calm;
+    struct setting setting = distant("ec:3+2");
+    setting.pool = SIM_POOL_DECIDED;
+    setting.grant.role = ROLE_READ;
+    assert_null(grant_set(&setting.grant, &(struct grant_limits){.has_no_holds = true}));
+    begin(&calm, setting);
+    for (uint32_t i = 0; i < 25; i++)
+        set_round_trip(&calm, agent_of_host(calm.sim, i / 5), i % 5, (20 + 20 * (i % 5)) * MS);
+    for (const uint32_t read = begin_read(&calm, CLIENT_GET); !calm.sim->ops[read].has_ended;) {
+        const uint64_t begin_ns = calm.sim->now_ns;
+        assert_int_equal(calm_do(&calm, WRITER, CLIENT_PUT, 0, VALUE_BYTES)->error, AREG_OK);
+        assert_in_range(calm.sim->now_ns - begin_ns, 0, 10 * NEAR_NS);
+    }
+    calm_fini(&calm);
+}
+
 static void a_read_goes_on_by_itself_if_no_worker_answers(void **state)
 {
     (void)state;
@@ -258,6 +279,7 @@ int main(void)
         cmocka_unit_test(they_end_with_a_limited_key_and_with_a_host_down),
         cmocka_unit_test(they_end_in_each_step_of_a_change),
         cmocka_unit_test(they_end_if_the_nearest_hosts_are_distant_from_the_others),
+        cmocka_unit_test(no_worker_makes_the_writer_wait_for_a_key_without_holds),
         cmocka_unit_test(a_read_goes_on_by_itself_if_no_worker_answers),
         cmocka_unit_test(a_distant_conditional_write_learns_that_it_is_stale),
         cmocka_unit_test(a_worker_may_find_the_key_absent),

@@ -93,7 +93,7 @@ static const struct {
     {CLAIM(.hold.passes = true), "[1 2] [0 0] 3 f 0 f 0 t f"},
     {CLAIM(.hold.passes = true, .hold.waits_for_pause = true), "[1 2] [0 0] 3 f 0 f 0 t t"},
     {CLAIM(.hold.waits_for_pause = true), "[1 2] [0 0] 3"},
-    {{.kind = MESSAGE_SETTLE, KEY, .settle = {SETTLE_VALUE, 5, {6, 7}, 8}}, "2 5 [6 7] 8"},
+    {{.kind = MESSAGE_SETTLE, KEY, .settle = {SETTLE_VALUE, 5, {6, 7}, .value_bytes = 8}}, "2 5 [6 7] 8"},
     {{.kind = MESSAGE_ALLOW}, "#16"},
     {{.kind = MESSAGE_SCRUB, .scrub.reads_fragments = true}, "t"},
     {{.kind = MESSAGE_READ_HISTORY, .read_history.index_max = 5}, "5"},
