@@ -18,6 +18,8 @@ enum {
     LIMIT_BYTES_USUAL = 2 << 20,
     LIMIT_BYTES_MAX = 64 << 20,
     MEMORY_SHARE = 8,
+    /* Each store lowers the limit by a random part of this share of it. */
+    JITTER_SHARE = 3,
     /* With little free space, a generation takes at most this share of it, and fits a file of the least size. */
     FREE_SHARE = 16,
     LIMIT_BYTES_MIN = WAL_FILE_BYTES_MIN / 4,
@@ -71,9 +73,12 @@ static uint64_t limit_bytes_max(const struct lmdb_store *store)
     return u64_min(store->memory_bytes / MEMORY_SHARE, LIMIT_BYTES_MAX);
 }
 
+/* The members of a pool get the same writes. If their checkpoints began together, no quorum could avoid them. */
 static uint64_t usual_limit_bytes(const struct lmdb_store *store)
 {
-    return u64_min(u64_max(store->pages_bytes / INDEX_SHARE, LIMIT_BYTES_USUAL), limit_bytes_max(store));
+    const uint64_t bytes =
+        u64_min(u64_max(store->pages_bytes / INDEX_SHARE, LIMIT_BYTES_USUAL), limit_bytes_max(store));
+    return bytes - store->wal.salt % 256 * (bytes / JITTER_SHARE) / 256;
 }
 
 enum areg_error checkpoint_freeze(struct lmdb_store *store)

@@ -205,6 +205,7 @@ static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_
 {
     (void)state;
     open_store(0);
+    site.lmdb->wal.salt = 0;
     assert_in_range(bytes_until_checkpoint(), 2 * MIB, 2 * MIB + MIB / 8);
     write_batches(120, VALUE_BYTES);
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
@@ -213,7 +214,16 @@ static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_
     assert_in_range(bytes_until_checkpoint(), half_bytes, half_bytes + MIB / 8);
     store_close(site.store);
     open_store(8 * (uint64_t)MIB);
+    site.lmdb->wal.salt = 0;
     assert_in_range(bytes_until_checkpoint(), MIB, MIB + MIB / 8);
+}
+
+static void a_store_begins_its_checkpoints_up_to_a_third_earlier_than_others(void **state)
+{
+    (void)state;
+    open_store(0);
+    site.lmdb->wal.salt = UINT8_MAX;
+    assert_in_range(bytes_until_checkpoint(), 4 * MIB / 3, 4 * MIB / 3 + MIB / 8);
 }
 
 static void near_the_quota_checkpoints_come_early(void **state)
@@ -763,6 +773,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(a_generation_grows_with_the_index_but_stays_within_its_share_of_the_memory),
+        CASE(a_store_begins_its_checkpoints_up_to_a_third_earlier_than_others),
         CASE(near_the_quota_checkpoints_come_early),
         CASE(small_commits_cannot_make_the_log_grow_without_limit),
         CASE(the_space_in_use_is_known_before_the_checkpoint_and_falls_when_values_shrink),
