@@ -583,6 +583,23 @@ static void watch_still(struct transfers *all, struct job *job, struct client *c
     all->task.wake_ns = 0;
 }
 
+static bool may_work(const struct job *job, uint64_t now_ns)
+{
+    return job->is_known && !job->is_superseded && !job->progress.is_paused && job->parts_at_work != 0 &&
+           job->again_ns <= now_ns;
+}
+
+/* The other jobs whose keys wait only for a place among the moves. */
+static unsigned count_listed(const struct transfers *all, const struct job *job, uint64_t now_ns)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < all->job_count && count < LISTED_JOB_COUNT_ENOUGH; i++) {
+        const struct job *other = all->jobs[i];
+        count += other != job && other->has_key && may_work(other, now_ns) && !other->is_still;
+    }
+    return count;
+}
+
 static void list_after(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns,
                        struct slice after)
 {
@@ -592,9 +609,9 @@ static void list_after(struct transfers *all, struct job *job, struct client *cl
                                           .key_count_max = PAGE_KEY_COUNT,
                                           .parts = job->parts_at_work,
                                           .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN}};
-    const uint64_t free_ns = listing_limit_free_ns(&all->listings);
     if (job->is_listing || job->ahead.is_there)
         return;
+    const uint64_t free_ns = listing_limit_free_ns(&all->listings, count_listed(all, job, now_ns));
     if (free_ns > now_ns) {
         task_wake_at(&all->task, free_ns);
     } else if (submit(all, job, client, now_ns, op)) {
@@ -615,8 +632,7 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
         slice_unref(&job->after);
         job->parts_at_work = job->progress.parts_given & ~job->progress.parts_moved;
     }
-    if (!job->is_known || job->is_superseded || job->progress.is_paused || job->parts_at_work == 0 ||
-        job->again_ns > now_ns)
+    if (!may_work(job, now_ns))
         return;
     note_between_pages(&all->task, job, now_ns);
     if (!job->has_page && job->ahead.is_there)

@@ -256,15 +256,25 @@ static void a_third_listing_waits_until_another_one_has_ended_or_is_late(void **
     (void)state;
     struct listing_limit limit = {0};
     listing_limit_note_begin(&limit, MS);
-    assert_int_equal(listing_limit_free_ns(&limit), 0);
+    assert_int_equal(listing_limit_free_ns(&limit, 0), 0);
     listing_limit_note_begin(&limit, MS);
-    assert_int_equal(listing_limit_free_ns(&limit), MS + LISTING_LATE_NS);
+    assert_int_equal(listing_limit_free_ns(&limit, 0), MS + LISTING_LATE_NS);
     listing_limit_note_end(&limit, MS);
-    assert_int_equal(listing_limit_free_ns(&limit), 0);
+    assert_int_equal(listing_limit_free_ns(&limit, 0), 0);
     listing_limit_note_begin(&limit, 2 * MS);
     listing_limit_note_begin(&limit, MS + LISTING_LATE_NS);
     listing_limit_note_end(&limit, MS); /* The late one has lost its place already. */
-    assert_int_equal(listing_limit_free_ns(&limit), 2 * MS + LISTING_LATE_NS);
+    assert_int_equal(listing_limit_free_ns(&limit, 0), 2 * MS + LISTING_LATE_NS);
+}
+
+static void listings_are_rare_while_two_other_jobs_have_keys_that_wait(void **state)
+{
+    (void)state;
+    struct listing_limit limit = {0};
+    listing_limit_note_begin(&limit, MS);
+    listing_limit_note_end(&limit, MS);
+    assert_int_equal(listing_limit_free_ns(&limit, 1), 0);
+    assert_int_equal(listing_limit_free_ns(&limit, 2), MS + LISTING_RARE_NS);
 }
 
 /* How long a worker with these parts takes, if each batch takes 10 ms. */
@@ -477,6 +487,7 @@ int main(void)
         cmocka_unit_test(one_move_without_a_flush_does_not_slow_the_others),
         cmocka_unit_test(only_overloaded_hosts_get_one_move_at_a_time),
         cmocka_unit_test(a_third_listing_waits_until_another_one_has_ended_or_is_late),
+        cmocka_unit_test(listings_are_rare_while_two_other_jobs_have_keys_that_wait),
         cmocka_unit_test(one_of_several_workers_rests_between_its_batches),
         cmocka_unit_test(paused_it_does_nothing_until_it_is_resumed),
         cmocka_unit_test(it_keeps_the_pace),
