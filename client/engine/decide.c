@@ -96,6 +96,8 @@ static void look(struct client *client, struct operation *operation, uint64_t no
     struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
     options.awaits_intent = operation->decision.wait_count > 0;
     options.asks_all |= key_holds_ask(client, operation, now_ns) || options.awaits_intent;
+    /* A fresh lock is not confirmed yet. With handoffs, only the lists of all members show that it is complete. */
+    options.asks_all |= operation->sees_intents && code_hands_off(options.config->code);
     const bool wants_value = operation->decision.wants_value || operation->decision.must_fetch;
     begin_deciding(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
 }

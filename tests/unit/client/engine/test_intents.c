@@ -494,6 +494,17 @@ static void the_read_for_a_timer_outvotes_an_abandoned_lock_and_keeps_the_tag(vo
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
 
+static void with_handoffs_the_check_of_a_fresh_lock_takes_one_round(void **state)
+{
+    (void)state;
+    world_close();
+    world_open_pool((struct pool){.kind = POOL_TRANSACTIONAL, .delta = 8}, "ec:3+2", "01234");
+    const struct state locked = lock(read_state());
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_STAT, .access.sees_intents = true}, "k"), AREG_OK);
+    assert_true(tag_equal(world.done.version, locked.version));
+    assert_int_equal(world.done.rounds, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +531,7 @@ int main(void)
         TEST(an_absent_key_shows_its_floor_tag_after_a_rollback),
         TEST(a_deleted_key_shows_its_tag_after_a_rollback_until_the_floor_passes_it),
         TEST(the_read_for_a_timer_outvotes_an_abandoned_lock_and_keeps_the_tag),
+        TEST(with_handoffs_the_check_of_a_fresh_lock_takes_one_round),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
