@@ -173,6 +173,33 @@ static void random_watch(struct message_source *source, struct request *request)
     request->watch.is_prompt = random_bool(source);
 }
 
+static void random_get_data(struct message_source *source, struct get_data *get)
+{
+    get->want = (enum want)random_below(&source->random, WANT_TAG + 1);
+    get->tag = get->want == WANT_TAG ? random_written_tag(source) : TAG_ZERO;
+    get->is_brief = random_bool(source);
+    get->awaits_intent = random_bool(source);
+}
+
+static void random_claim(struct message_source *source, struct request *request)
+{
+    request->due_ms = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
+    request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
+    request->claim.ballot.w = random_number(source, UINT64_MAX);
+    request->claim.newest_max = random_tag(source);
+    request->claim.needed_bytes = (uint32_t)random_number(source, UINT32_MAX);
+}
+
+static void random_direct_put(struct message_source *source, size_t payload_bytes_max, struct request *request)
+{
+    const struct tag base = random_tag(source);
+    request->put_data.entry = random_entry(source);
+    request->put_data.base = tag_compare(base, request->put_data.entry.tag) < 0 ? base : TAG_ZERO;
+    request->may_exceed_quota = random_bool(source);
+    request->due_ms = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
+    request->payload = random_payload(source, DIRECT_VALUE_BYTES_MAX, payload_bytes_max);
+}
+
 static bool needs_descriptor(enum message_kind kind)
 {
     return kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
@@ -180,7 +207,8 @@ static bool needs_descriptor(enum message_kind kind)
 
 static bool needs_key(enum message_kind kind)
 {
-    return (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT || kind == MESSAGE_CLAIM;
+    return (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT || kind == MESSAGE_CLAIM ||
+           kind == MESSAGE_DIRECT_PUT;
 }
 
 static void random_request_body(struct message_source *source, size_t payload_bytes_max, struct request *request)
@@ -190,8 +218,10 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->hello.wants_cluster = random_bool(source);
         break;
     case MESSAGE_GET_DATA:
-        request->get_data.want = (enum want)random_below(&source->random, WANT_TAG + 1);
-        request->get_data.tag = request->get_data.want == WANT_TAG ? random_written_tag(source) : TAG_ZERO;
+        random_get_data(source, &request->get_data);
+        break;
+    case MESSAGE_DIRECT_PUT:
+        random_direct_put(source, payload_bytes_max, request);
         break;
     case MESSAGE_PUT_DATA:
         request->put_data.entry = random_entry(source);
@@ -225,11 +255,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->adopt.entry = random_entry(source);
         break;
     case MESSAGE_CLAIM:
-        request->due_ms = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
-        request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
-        request->claim.ballot.w = random_number(source, UINT64_MAX);
-        request->claim.newest_max = random_tag(source);
-        request->claim.needed_bytes = (uint32_t)random_number(source, UINT32_MAX);
+        random_claim(source, request);
         break;
     case MESSAGE_TRANSFER:
         random_transfer(source, request);
@@ -277,7 +303,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
 
 static struct key_hold random_hold(struct message_source *source, enum message_kind kind)
 {
-    if (kind == MESSAGE_CLAIM)
+    if (kind == MESSAGE_CLAIM || kind == MESSAGE_DIRECT_PUT)
         return (struct key_hold){.id = random_number(source, UINT64_MAX), .passes = random_bool(source)};
     if (kind != MESSAGE_GET_DATA)
         return (struct key_hold){0};
@@ -400,6 +426,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         random_data(source, &reply->data);
         if (reply->data.has_fragment)
             reply->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
+        break;
+    case MESSAGE_DIRECT_PUT:
+        reply->offers_direct = random_bool(source);
         break;
     case MESSAGE_CLAIM:
         random_data(source, &reply->data);
@@ -535,6 +564,16 @@ static void assert_transfer_equal(const struct transfer *actual, const struct tr
     assert_true(actual->bytes_per_s == expected->bytes_per_s);
 }
 
+static void assert_list_keys_equal(const struct list_keys *actual, const struct list_keys *expected)
+{
+    assert_slice_equal(actual->prefix, expected->prefix);
+    assert_slice_equal(actual->after, expected->after);
+    assert_int_equal(actual->key_count_max, expected->key_count_max);
+    assert_int_equal(actual->wants_sizes, expected->wants_sizes);
+    assert_int_equal(actual->parts, expected->parts);
+    assert_int_equal(actual->wants_values, expected->wants_values);
+}
+
 static void assert_request_body_equal(const struct request *actual, const struct request *expected)
 {
     assert_int_equal(actual->due_ms, expected->due_ms);
@@ -549,6 +588,13 @@ static void assert_request_body_equal(const struct request *actual, const struct
     case MESSAGE_GET_DATA:
         assert_int_equal(actual->get_data.want, expected->get_data.want);
         assert_tag_equal(actual->get_data.tag, expected->get_data.tag);
+        assert_int_equal(actual->get_data.is_brief, expected->get_data.is_brief);
+        assert_int_equal(actual->get_data.awaits_intent, expected->get_data.awaits_intent);
+        break;
+    case MESSAGE_DIRECT_PUT:
+        assert_entry_equal(&actual->put_data.entry, &expected->put_data.entry);
+        assert_tag_equal(actual->put_data.base, expected->put_data.base);
+        assert_int_equal(actual->may_exceed_quota, expected->may_exceed_quota);
         break;
     case MESSAGE_PUT_DATA:
         assert_entry_equal(&actual->put_data.entry, &expected->put_data.entry);
@@ -560,12 +606,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
         assert_tag_equal(actual->confirm.tag, expected->confirm.tag);
         break;
     case MESSAGE_LIST_KEYS:
-        assert_slice_equal(actual->list_keys.prefix, expected->list_keys.prefix);
-        assert_slice_equal(actual->list_keys.after, expected->list_keys.after);
-        assert_int_equal(actual->list_keys.key_count_max, expected->list_keys.key_count_max);
-        assert_int_equal(actual->list_keys.wants_sizes, expected->list_keys.wants_sizes);
-        assert_int_equal(actual->list_keys.parts, expected->list_keys.parts);
-        assert_int_equal(actual->list_keys.wants_values, expected->list_keys.wants_values);
+        assert_list_keys_equal(&actual->list_keys, &expected->list_keys);
         break;
     case MESSAGE_GET_TAG:
         assert_int_equal(actual->get_tag.fragment_bytes, expected->get_tag.fragment_bytes);
@@ -706,6 +747,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_true(actual->map_serial == expected->map_serial);
     if (expected->status != REPLY_OK)
         return;
+    assert_int_equal(actual->offers_direct, expected->offers_direct);
     if (expected->kind == MESSAGE_GET_TAG) {
         assert_tag_equal(actual->tag.newest, expected->tag.newest);
         assert_int_equal(actual->tag.is_full, expected->tag.is_full);

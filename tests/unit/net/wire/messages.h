@@ -8,7 +8,7 @@
 #include "core/message.h"
 
 /* Kinds are numbered from 1. */
-enum { MESSAGE_KIND_COUNT = MESSAGE_WRITE_SETTINGS, REPLY_STATUS_COUNT = REPLY_STATUS_MAX + 1 };
+enum { MESSAGE_KIND_COUNT = MESSAGE_DIRECT_PUT, REPLY_STATUS_COUNT = REPLY_STATUS_MAX + 1 };
 
 /** Where messages come from. Their slices are windows on its memory, so it must outlive them. */
 struct message_source {
