@@ -252,6 +252,48 @@ static void only_the_closed_members_of_the_predecessor_count_in_an_early_read(vo
     assert_int_equal(world_sent(from, MESSAGE_WRITE_CONFIG, -1).bits, 1 << 2);
 }
 
+/* The successor on the hosts 3 to 5 has replied to a get. All requests of its early read are on their way. */
+static uint64_t begin_early_get(int down_index)
+{
+    rounds_open(POOL_DECIDED, "rs:3,1", "012");
+    world_hold(0, "012", "k", OLD, old_value);
+    world_confirm(0, "012", "k", OLD);
+    install("rs:3,1", "345");
+    assert_int_equal(world_do(put(), "another"), AREG_OK);
+    world_clear_log();
+    const uint64_t id = world_submit(get, "k");
+    world_exchange((struct voters){0});
+    if (down_index >= 0) {
+        world.hosts[down_index].is_silent = true;
+        client_peer_down(world.client, world.now_ns, world_peer((unsigned)down_index));
+    }
+    world_exchange(voters_minus(voters_all(6), voters_all(3)));
+    return id;
+}
+
+static void an_early_read_waits_for_no_member_that_has_gone_down_meanwhile(void **state)
+{
+    (void)state;
+    for (int down_index = 0; down_index < 3; down_index++) {
+        const uint64_t id = begin_early_get(down_index);
+        assert_true(world_run(id, world.now_ns) && world_has_read(old_value));
+    }
+}
+
+static void an_early_read_waits_for_the_fragment_of_a_member_that_is_up(void **state)
+{
+    (void)state;
+    const uint64_t id = begin_early_get(-1);
+    struct voters listers = {0};
+    for (const struct logged *sent = world.log; sent < world.log + world.log_count; sent++)
+        if (sent->kind == MESSAGE_GET_DATA && sent->config_index == 0 && sent->wanted.want == WANT_TAGS)
+            voters_add(&listers, sent->host_index);
+    assert_int_equal(voters_count(listers), 2);
+    world_exchange(listers);
+    assert_true(world_run(id, world.now_ns) && world_has_read(old_value));
+    assert_int_equal(world_count(0, MESSAGE_GET_DATA, 0), 3);
+}
+
 static void an_early_read_shows_the_end_of_the_change(void **state)
 {
     (void)state;
@@ -532,6 +574,8 @@ int main(void)
         TEST(a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_predecessor_again_in_time),
         TEST(a_claim_below_the_value_of_the_predecessor_is_repeated),
         TEST(only_the_closed_members_of_the_predecessor_count_in_an_early_read),
+        TEST(an_early_read_waits_for_no_member_that_has_gone_down_meanwhile),
+        TEST(an_early_read_waits_for_the_fragment_of_a_member_that_is_up),
         TEST(an_early_read_shows_the_end_of_the_change),
         TEST(a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the_floor),
         TEST(a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_successor_has_completed),
