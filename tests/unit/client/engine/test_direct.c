@@ -259,6 +259,36 @@ static void a_brief_lineage_is_neither_written_back_nor_built_on(void **state)
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
 }
 
+static void a_whole_lineage_that_looks_like_a_brief_one_is_built_on(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    rounds_open(POOL_TRANSACTIONAL, "ec:3+2", "01234");
+    old_tag = rival_tag(100);
+    lineage_init_over_lost(&lineage, old_tag);
+    world_hold_lineage(0, "01234", "k", old_tag, old_value, &lineage);
+    assert_int_equal(rounds_run(get), AREG_OK);
+    EXPECT(put_on(old_tag), AREG_OK, "direct");
+}
+
+/* As a host of release 0.3.0 does. */
+static void host_2_sends_the_whole_lineage(unsigned host_index, struct reply *reply)
+{
+    if (host_index == 2 && reply->kind == MESSAGE_GET_DATA)
+        reply->data.entries[0].lineage = world_newest(0, 2, "k")->lineage;
+}
+
+static void a_whole_lineage_is_built_on_also_if_its_member_was_asked_for_a_brief_one(void **state)
+{
+    (void)state;
+    rounds_open(POOL_TRANSACTIONAL, "rs:5,3", "01234");
+    hold_long_lineage("1234", 8);
+    world.on_reply = host_2_sends_the_whole_lineage;
+    EXPECT(get, AREG_OK, "fetch");
+    EXPECT(put_on(old_tag), AREG_OK, "direct");
+    assert_int_equal(lineage_writer_count(lineage_slice(&last_round()->lineage)), 9);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, rounds_close)
 
 int main(void)
@@ -280,6 +310,8 @@ int main(void)
         TEST(a_direct_put_behind_an_intent_times_out_with_a_certain_failure_only_if_that_is_complete),
         TEST(a_read_asks_one_member_for_lineages_and_a_direct_put_builds_on_that_one),
         TEST(a_brief_lineage_is_neither_written_back_nor_built_on),
+        TEST(a_whole_lineage_that_looks_like_a_brief_one_is_built_on),
+        TEST(a_whole_lineage_is_built_on_also_if_its_member_was_asked_for_a_brief_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

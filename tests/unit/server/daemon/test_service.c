@@ -17,6 +17,10 @@
 static const char GENESIS[] = "cluster = \"c\"; hosts = ( { id = \"s1\"; addr = \"tcp://127.0.0.1:1\"; } );\n"
                               "pools = ( { name = \"p\"; code = \"rs:1,1\"; } );\n";
 
+static const char TRANSACTIONAL_GENESIS[] =
+    "cluster = \"c\"; hosts = ( { id = \"s1\"; addr = \"tcp://127.0.0.1:1\"; } );\n"
+    "pools = ( { name = \"p\"; code = \"rs:1,1\"; transactional = true; } );\n";
+
 /** One host and one client. */
 struct world {
     struct settings settings;
@@ -41,13 +45,14 @@ static void await_up(struct dealers *dealers)
     }
 }
 
-static void world_start(void **state, struct world *world, const char *quota, unsigned inflight_max)
+static void world_start_with(void **state, struct world *world, const char *cluster_text, const char *quota,
+                             unsigned inflight_max)
 {
     char genesis[SCRATCH_PATH_BYTES];
     char data[SCRATCH_PATH_BYTES];
     char why[HOST_WHY_BYTES];
     *world = (struct world){.log = {.level = LOG_ERROR}, .next_op = 1};
-    scratch_write(*state, "genesis.conf", GENESIS);
+    scratch_write(*state, "genesis.conf", cluster_text);
     struct settings_sources sources = {0};
     sources.flags[SETTING_ID] = "s1";
     sources.flags[SETTING_DATA] = scratch_path(*state, "data", data);
@@ -68,6 +73,11 @@ static void world_start(void **state, struct world *world, const char *quota, un
     assert_int_equal(dealers_create(&world->dealers), AREG_OK);
     assert_int_equal(dealers_add(world->dealers, service_address(world->service), NULL), AREG_OK);
     await_up(world->dealers);
+}
+
+static void world_start(void **state, struct world *world, const char *quota, unsigned inflight_max)
+{
+    world_start_with(state, world, GENESIS, quota, inflight_max);
 }
 
 static void world_stop(struct world *world)
@@ -499,6 +509,37 @@ static void an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on(void 
     world_stop(&world);
 }
 
+/* The read beyond the limit overtakes the others. A host whose index is cold keeps none, so the test tries again. */
+static void a_host_keeps_256_reads_at_a_time_and_uses_their_places_again(void **state)
+{
+    enum { KEPT_COUNT = 256 };
+    static struct request reads[KEPT_COUNT + 1];
+    struct world world;
+    struct lineage lineage;
+    struct replies *replies = new_replies();
+    world_start_with(state, &world, TRANSACTIONAL_GENESIS, NULL, 1024);
+    struct request lock = ask_put(&world, "k", UINT32_MAX, 100, 1);
+    lineage_init_child(&lineage, (struct slice){0}, lock.put_data.entry.tag);
+    lineage_add_attributes(&lineage, &(struct attributes){.has_visible_tag = true, .intent.timer_ms = 60000});
+    lock.put_data.entry.lineage = lineage_slice(&lineage);
+    assert_int_equal(exchange(&world, replies, lock)->status, REPLY_OK);
+    const uint64_t end_ns = clock_now_ns() + PATIENCE_NS;
+    for (unsigned overtaken_count = 0; overtaken_count < 2;) {
+        assert_true(clock_now_ns() < end_ns);
+        replies_drop(replies);
+        for (unsigned i = 0; i <= KEPT_COUNT; i++) {
+            reads[i] = ask(&world, MESSAGE_GET_DATA, "k");
+            reads[i].get_data.awaits_intent = true;
+        }
+        send_requests(&world, reads, KEPT_COUNT);
+        send_requests(&world, &reads[KEPT_COUNT], 1);
+        await_replies(&world, replies, KEPT_COUNT + 1);
+        overtaken_count += replies->at[0].op == reads[KEPT_COUNT].op;
+    }
+    free_replies(replies);
+    world_stop(&world);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, scratch_create, scratch_destroy)
 
 int main(void)
@@ -514,6 +555,7 @@ int main(void)
         CASE(without_room_values_are_refused_and_deletes_are_not),
         CASE(what_was_accepted_is_finished_before_the_end),
         CASE(an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on),
+        CASE(a_host_keeps_256_reads_at_a_time_and_uses_their_places_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
