@@ -201,8 +201,7 @@ void backlog_check_state(const struct machine *machine);
 
 /** Perhaps give the operation that is submitted now an earlier deadline. Allowed for any call. */
 void partitions_limit_read(const struct machine *machine, struct submission *submission);
-/** Whether the update runs on one of several partitions. Its outcome then goes to partitions_go_on(), without a wait.
- */
+/** Whether the update runs on a partition. Its outcome then goes to partitions_go_on(), without a wait. */
 bool partitions_are_visited(const struct machine *machine);
 /** An update has its outcome. True: the call goes on with other partitions, and has its next step. */
 bool partitions_go_on(struct machine *machine, enum areg_error error, const char *detail);

@@ -471,7 +471,7 @@ struct client {
     struct asked_holds holds;
     struct client_counters counters;
     struct seen_tags seen_tags;
-    struct own_put **own_puts; /* likewise; NULL before the first intent */
+    struct own_put **own_puts; /* by the hash of the key; NULL before the first intent */
     struct bases bases;
 
     struct known_directories directories[HOST_COUNT_MAX]; /* by the host's position in the cluster file */

@@ -1,5 +1,7 @@
-/* What the handle's last operation on each key of a decided pool has found. Keys that share a place displace each
- * other. */
+/*
+ * What the handle's last operation on each key of a decided pool has found. Keys that share a place displace each
+ * other.
+ */
 #ifndef CLIENT_ENGINE_SEEN_TAGS_H
 #define CLIENT_ENGINE_SEEN_TAGS_H
 
