@@ -16,14 +16,13 @@
 #include "server/tasks/listing_limit.h"
 #include "server/tasks/move_limit.h"
 #include "server/tasks/places.h"
+#include "server/tasks/unmoved.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Keys per page. Progress is recorded after each page. */
-enum { PAGE_KEY_COUNT = 256 };
 /* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
 enum { SHARED_JOB_COUNT = 96, JOB_COUNT_MAX = SHARED_JOB_COUNT + PLACES_OWN_COUNT };
 /* Each job lists one page at a time, and may have one move outside the limit: see watch_still(). */
@@ -33,8 +32,6 @@ enum { RUNNING_COUNT_MAX = 2 * JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
 static const struct backoff retry_backoff = {.first_ns = TASK_RETRY_NS, .max_ns = 64 * TASK_RETRY_NS};
 /* The same for lost registers. An admin who has just deleted them should not have to wait. */
 static const struct backoff lost_backoff = {.first_ns = TASK_RETRY_NS, .max_ns = 4 * TASK_RETRY_NS};
-/* A job with this many lost registers goes no further, so that those of one more page still fit. */
-enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUGH = KEY_PAGE_BYTES_MAX / 2 };
 /* Progress is also reported within a page, so that admins can tell a slow transfer from one that stands still. */
 #define NOTE_NS UINT64_C(500000000)
 /* A host that has fallen below its rate limit may catch up by this much time. */
@@ -50,21 +47,6 @@ enum { LISTED_BYTES_PER_S_MIN = 1 << 20 };
 /* The time that a host gets to restart, and how often a job looks whether it is back: see waits_for_restart(). */
 #define RESTART_NS UINT64_C(20000000000)
 #define RESTART_LOOK_NS UINT64_C(100000000)
-
-/** The registers that could not be moved at this attempt of a page. */
-struct stuck {
-    uint32_t count;
-    enum areg_error error; /* these describe the first of them */
-    char key[KEY_TEXT_BYTES];
-    char detail[256];
-};
-
-/** Keys of lost registers, as a page. */
-struct lost {
-    struct buffer *room; /* NULL until the first one */
-    struct bytes_writer writer;
-    struct stuck first;
-};
 
 /** The outcome of a listing, until its registers are due. */
 struct listed_page {
@@ -529,10 +511,9 @@ static void retry_lost(struct task *task, struct job *job, uint64_t now_ns)
 static void end_page(struct task *task, struct job *job, uint64_t now_ns)
 {
     const struct lost *lost = &job->lost;
-    const bool has_enough = lost->first.count >= LOST_COUNT_ENOUGH || lost->writer.used_bytes >= LOST_BYTES_ENOUGH;
     if (job->stuck.count > 0 || job->has_canceled)
         repeat_page(task, job, now_ns);
-    else if (lost->first.count > 0 && (!job->has_more || has_enough))
+    else if (lost->first.count > 0 && (!job->has_more || lost_has_enough(lost)))
         retry_lost(task, job, now_ns);
     else
         turn_page(task, job, now_ns);
@@ -606,7 +587,7 @@ static void list_after(struct transfers *all, struct job *job, struct client *cl
     const uint64_t bytes_per_s = job->progress.bytes_per_s;
     const struct client_op op = {.kind = CLIENT_LIST,
                                  .list = {.after = after,
-                                          .key_count_max = PAGE_KEY_COUNT,
+                                          .key_count_max = TRANSFER_PAGE_KEY_COUNT,
                                           .parts = job->parts_at_work,
                                           .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN}};
     if (job->is_listing || job->ahead.is_there)
@@ -691,31 +672,6 @@ static uint64_t rest_ns_of(const struct job *job, uint64_t batch_ns)
     return batch_ns / own_count * (TRANSFER_PART_COUNT - own_count);
 }
 
-static void count_stuck(struct stuck *stuck, struct slice key, const struct client_done *done)
-{
-    if (stuck->count++ > 0)
-        return;
-    stuck->error = done->error;
-    key_print(key, stuck->key);
-    memcpy(stuck->detail, done->detail, sizeof stuck->detail);
-}
-
-/* False: out of memory. */
-static bool set_aside(struct lost *lost, struct slice key, const struct client_done *done)
-{
-    enum { ROOM_BYTES = LOST_BYTES_ENOUGH + KEY_PAGE_BYTES_MAX };
-    if (!lost->room) {
-        lost->room = buffer_create(ROOM_BYTES);
-        if (!lost->room)
-            return false;
-        lost->writer = bytes_writer_on(buffer_at(lost->room), ROOM_BYTES);
-    }
-    if (!key_page_put(&lost->writer, &(struct listed_key){.key = key}))
-        return false;
-    count_stuck(&lost->first, key, done);
-    return true;
-}
-
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     struct transfers *all = (struct transfers *)task;
@@ -745,12 +701,12 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         const uint64_t bytes = done->value_bytes + 1;
         all->usual_bytes = all->usual_bytes ? (7 * all->usual_bytes + bytes) / 8 : bytes;
     }
-    if (done->error == AREG_OK || (done->error == AREG_ECORRUPT && set_aside(&job->lost, running->key, done)))
+    if (done->error == AREG_OK || (done->error == AREG_ECORRUPT && lost_add(&job->lost, running->key, done)))
         job->is_moved[running->key_index / 64] |= UINT64_C(1) << running->key_index % 64;
     else if (done->error == AREG_ECANCELED)
         job->has_canceled = true;
     else
-        count_stuck(&job->stuck, running->key, done);
+        stuck_add(&job->stuck, running->key, done);
 }
 
 /* ---------------------------------------------------------------- naming lost registers */

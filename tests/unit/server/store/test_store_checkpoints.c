@@ -14,7 +14,6 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -185,9 +184,10 @@ static uint64_t active_bytes(void)
     return memtable_bytes(site.lmdb->layers[LAYER_ACTIVE]->memtable);
 }
 
-/** The size of the memtable when the next checkpoint begins. */
-static uint64_t bytes_until_checkpoint(void)
+/** The size of the memtable when the next checkpoint begins. The log's salt chooses the jitter. */
+static uint64_t bytes_until_checkpoint(uint8_t salt)
 {
+    site.lmdb->wal.salt = salt;
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
     const uint64_t count = site.store->checkpoint_count;
     uint64_t bytes = 0;
@@ -205,25 +205,22 @@ static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_
 {
     (void)state;
     open_store(0);
-    site.lmdb->wal.salt = 0;
-    assert_in_range(bytes_until_checkpoint(), 2 * MIB, 2 * MIB + MIB / 8);
+    assert_in_range(bytes_until_checkpoint(0), 2 * MIB, 2 * MIB + MIB / 8);
     write_batches(120, VALUE_BYTES);
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
     const uint64_t half_bytes = stats_now().index_bytes / 2;
     assert_true(half_bytes > 3 * (uint64_t)MIB);
-    assert_in_range(bytes_until_checkpoint(), half_bytes, half_bytes + MIB / 8);
+    assert_in_range(bytes_until_checkpoint(0), half_bytes, half_bytes + MIB / 8);
     store_close(site.store);
     open_store(8 * (uint64_t)MIB);
-    site.lmdb->wal.salt = 0;
-    assert_in_range(bytes_until_checkpoint(), MIB, MIB + MIB / 8);
+    assert_in_range(bytes_until_checkpoint(0), MIB, MIB + MIB / 8);
 }
 
 static void a_store_begins_its_checkpoints_up_to_a_third_earlier_than_others(void **state)
 {
     (void)state;
     open_store(0);
-    site.lmdb->wal.salt = UINT8_MAX;
-    assert_in_range(bytes_until_checkpoint(), 4 * MIB / 3, 4 * MIB / 3 + MIB / 8);
+    assert_in_range(bytes_until_checkpoint(UINT8_MAX), 4 * MIB / 3, 4 * MIB / 3 + MIB / 8);
 }
 
 static void near_the_quota_checkpoints_come_early(void **state)
@@ -231,7 +228,7 @@ static void near_the_quota_checkpoints_come_early(void **state)
     (void)state;
     open_store(0);
     store_set_quota(site.store, 8 * (uint64_t)MIB, 0);
-    assert_in_range(bytes_until_checkpoint(), MIB / 4, MIB * 3 / 4);
+    assert_in_range(bytes_until_checkpoint(0), MIB / 4, MIB * 3 / 4);
 }
 
 static void small_commits_cannot_make_the_log_grow_without_limit(void **state)
@@ -513,7 +510,7 @@ static void the_log_keeps_its_space_between_checkpoints_unless_one_is_asked_for(
 {
     (void)state;
     open_store(0);
-    bytes_until_checkpoint();
+    bytes_until_checkpoint(0);
     assert_in_range(wal_extra_bytes(&site.lmdb->wal), MIB, 2 * MIB);
     site.lmdb->is_checkpoint_due = true;
     store_abort(begin(STORE_WRITE));
