@@ -225,6 +225,17 @@ static struct voters members_sound(const struct sim *sim, uint32_t number)
     return config->rotted.bits ? voters_minus(sound, members_late(sim, number)) : sound;
 }
 
+bool nemesis_needs_late_member(const struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->config_count; i++) {
+        const struct voters late = members_late(sim, i);
+        if (late.bits && sequence_is_live(sim, i) &&
+            !code_is_quorum(config_of(sim, i)->config.code, QUORUM_WRITE, voters_minus(members_sound(sim, i), late)))
+            return true;
+    }
+    return false;
+}
+
 static bool has_registered(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *genesis = config_of(sim, number);
@@ -671,11 +682,11 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
     }
 }
 
-/* Whether all members have joined the configuration, so that it is or may become part of the sequence. */
+/* Whether enough members have joined the configuration, so that it is or may become part of the sequence. */
 static bool is_possible(const struct sim *sim, uint32_t number)
 {
     const struct sim_config *config = config_of(sim, number);
-    return voters_count(config->joined) == config->config.member_count;
+    return code_is_quorum(config->config.code, QUORUM_WRITE, config->joined);
 }
 
 /* Whether the host belongs to a configuration that may still be needed. */
@@ -694,7 +705,7 @@ static bool may_stay_down(const struct sim *sim, uint32_t host_index, const stru
     bool is_wanted = false;
     for (uint32_t i = 0; i < sim->config_count; i++) {
         const struct sim_config *config = config_of(sim, i);
-        struct voters left = members_sound(sim, i);
+        struct voters left = voters_common(members_sound(sim, i), config->joined);
         if (sequence_member(config, host_index) < 0 || !is_needed(sim, i) || !is_possible(sim, i))
             continue;
         is_wanted = true;

@@ -28,6 +28,8 @@ void nemesis_widen_pieces(struct sim *sim);
 void nemesis_heal(struct sim *sim);
 /** Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */
 bool nemesis_has_begun(const struct sim *sim);
+/** Whether a configuration has no quorum until a member has joined it late. */
+bool nemesis_needs_late_member(const struct sim *sim);
 /** Whether a host may start with an empty disk, and is sure not to be taken for a founding member. */
 bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
 /** Whether every configuration tolerates the loss of this host's disk. */

@@ -576,7 +576,7 @@ static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn
         struct sequence_host *of_host = &host->sequences[i]->hosts[host_index];
         if (is_full || of_host->is_touched || has_few_shards(sim, host_index))
             watch_host_final(sim, host_index, host->sequences[i], txn);
-        of_host->is_touched = false;
+        of_host->is_touched &= host->txn != NULL; /* The open transaction may have touched it. */
     }
     for (uint32_t i = 0; i < due_count; i++) {
         watch_transfer(sim, host_index, due[i], txn);
@@ -593,7 +593,8 @@ static void look(struct sim *sim, uint32_t host_index, bool is_full)
     list_sequence(sim, host_index, sim->sequence);
     watch_memberships(sim, host_index, txn, is_full);
     watch_configs(sim, host_index, txn, is_full);
-    memset(sim->hosts[host_index].touched, 0, sizeof sim->hosts[host_index].touched);
+    if (!sim->hosts[host_index].txn)
+        memset(sim->hosts[host_index].touched, 0, sizeof sim->hosts[host_index].touched);
     store_abort(txn);
 }
 

@@ -1,6 +1,7 @@
 #include "sim/subjects/transactions.h"
 
 #include "client/call/coordination/transaction_state.h"
+#include "server/tasks/config_poll.h"
 #include "sim/inside.h"
 #include "sim/subjects/transaction_log.h"
 
@@ -554,7 +555,8 @@ static void run_in_time(struct sim *sim, uint32_t client_index, struct txn_plan 
 {
     if (sim->is_broken)
         return;
-    plan.timeout_ms = LOCKED_MS_MAX * (sim->report->fault_counts[FAULT_CLOCK] ? 2 : 1);
+    const uint32_t joining_ms = nemesis_needs_late_member(sim) ? CONFIG_POLL_NS / MS : 0;
+    plan.timeout_ms = (LOCKED_MS_MAX + joining_ms) * (sim->report->fault_counts[FAULT_CLOCK] ? 2 : 1);
     transactions_begin(sim, client_index, &plan);
     sim_await_ends(sim, "on the keys of transactions");
     const enum areg_error error = transactions_outcome(sim, client_index);
