@@ -39,16 +39,20 @@ bool shards_have_unfinished_rescue(const struct shards *shards)
     return false;
 }
 
-/* A shard that is being recoded tolerates as much as the weaker of its two codes. */
+unsigned shard_code_tolerance(const struct shard *shard)
+{
+    const unsigned current = code_tolerance(shard->current.code);
+    const unsigned pending = shard->has_pending ? code_tolerance(shard->pending.code) : current;
+    return pending < current ? pending : current;
+}
+
 const struct pool *shards_find_stronger_than_map(const struct shards *shards)
 {
     const struct shard *own = shards_find(shards, MAP_SHARD);
     if (!own || !own->is_selected || !own->has_current)
         return NULL;
-    const unsigned tolerance = code_tolerance(own->current.code);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (shard->has_current && code_tolerance(shard->current.code) > tolerance &&
-            (!shard->has_pending || code_tolerance(shard->pending.code) > tolerance))
+        if (shard->has_current && shard_code_tolerance(shard) > shard_code_tolerance(own))
             return shard->pool;
     return NULL;
 }

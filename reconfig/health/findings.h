@@ -14,6 +14,8 @@ bool shards_await_leap(const struct shards *shards);
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map);
 /** The same for any selected shard. */
 bool shards_have_unfinished_rescue(const struct shards *shards);
+/** The failures that its code tolerates. During a change, that is the weaker of its two codes. */
+unsigned shard_code_tolerance(const struct shard *shard);
 /** A pool whose code tolerates more failures than that of the map's shard, if that is selected; otherwise NULL. */
 const struct pool *shards_find_stronger_than_map(const struct shards *shards);
 /**

@@ -347,7 +347,7 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
     print_unready_pools(to, shards->map);
     print_pool_and_shards(to, next, own, is_verbose);
     const struct pool *stronger = shards_find_stronger_than_map(shards);
-    if (stronger && code_tolerance(stronger->code) <= code_tolerance(own->current.code)) {
+    if (stronger && code_tolerance(stronger->code) <= shard_code_tolerance(own)) {
         fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
                 stronger->name);
     } else if (stronger) {
