@@ -5,7 +5,7 @@
 # Each of these flags adds packages:
 #   --checks    the tools that check the sources, the manual pages and the completions
 #   --tests     the programs that tests use beside areg: valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus,
-#               matplotlib, which draws reports, S3 clients, and a browser
+#               matplotlib, which draws reports, S3 clients, nginx, Go, Node.js, and a browser
 #   --coverage  clang and its tools, for scripts/coverage.sh and scripts/mutants.py
 #   --packages  the tools that build and check Debian packages
 #   --full      those of the long tests, which make and boot a bare Debian, build the container image, and use the
@@ -25,25 +25,31 @@ packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 
+# For the clients in Go and TypeScript. A toolchain that was installed without apt is fine, too.
+add_language_packages() {
+    command -v go >/dev/null || packages+=(golang-go)
+    command -v npm >/dev/null || packages+=(nodejs npm)
+}
+
 add_test_packages() {
     packages+=(chromium fonts-dejavu-core git python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
     packages+=(awscli curl openssl python3-boto3 rclone restic s3cmd)
+    packages+=(nginx-light)
     command -v promtool >/dev/null || packages+=(prometheus)
+    add_language_packages
 }
 
 add_full_packages() {
     packages+=(buildah debootstrap libjna-java systemd-container)
-    # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
-    command -v go >/dev/null || packages+=(golang-go)
     command -v rustc >/dev/null || packages+=(rustc)
-    command -v npm >/dev/null || packages+=(nodejs npm)
+    add_language_packages
 }
 
 for flag; do
     case $flag in
-    --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) ;;
+    --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) && add_language_packages ;;
     --tests) add_test_packages ;;
     --coverage) packages+=(clang libclang-rt-dev lld llvm python3-clang) ;;
     --packages) packages+=(debhelper dh-python lintian) ;;
@@ -117,7 +123,7 @@ sed -nE -e 's/.* ([0-9]+) newly installed.*/setup: with their dependencies, thes
     -e 's/^After this operation, (.*B) of additional.*/setup: \1 on the disk/p' "$log"
 install_missing -y >"$log" 2>&1 || fail
 # These packages start a service, which nobody has asked for: tests start their own.
-declare -A services=([prometheus]=prometheus [openssh-server]=ssh)
+declare -A services=([nginx-light]=nginx [prometheus]=prometheus [openssh-server]=ssh)
 for package in "${missing[@]}"; do
     service=${services[$package]-}
     [[ $service ]] || continue
