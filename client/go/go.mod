@@ -1,0 +1,3 @@
+module areg.invalid/areg.git/client/go
+
+go 1.19
