@@ -12,21 +12,21 @@ import signal
 import sys
 from pathlib import Path
 
-from cases import builds, changes, codes, combining, cores, features, headline, large_values, many_keys, objects
+from cases import api, builds, changes, codes, combining, cores, features, headline, large_values, many_keys, objects
 from cases import partitions, python, slow_hosts, stores, transactions
 from clusters import HERE, PEERS_TMP, ROOT, run
 from comparison import Comparison
 from revision import prefix_of
 
 MODULES = (builds, large_values, codes, slow_hosts, cores, features, python, transactions, combining, partitions,
-           changes, objects, stores, headline, many_keys)  # fmt: skip
+           changes, objects, stores, headline, api, many_keys)  # fmt: skip
 CASES = {
     name.removeprefix("case_"): case
     for module in MODULES
     for name, case in vars(module).items()
     if name.startswith("case_")
 }
-TARGETS = ("aregd", "areg", "areg-lab", "areg-reconfig", "areg-s3", "areg-links", "store_fill")
+TARGETS = ("aregd", "areg", "areg-lab", "areg-reconfig", "areg-s3", "areg-gateway", "areg-links", "store_fill")
 
 
 def words(text: str) -> list[str]:
@@ -79,7 +79,7 @@ def lacking_cases(options: argparse.Namespace) -> dict[str, str]:
     """The cases that cannot run, with what each one needs."""
     lacking = {} if options.release else {"replace": "--release"}
     if not shutil.which("etcd"):
-        with_etcd = ("small", "mib", "keys", "headline", "distance", "million", "five")
+        with_etcd = ("small", "mib", "keys", "headline", "api", "distance", "million", "five")
         lacking |= dict.fromkeys(with_etcd, "the packages etcd-server and etcd-client")
     if missing := [stores.S3_PEERS[peer] for peer in options.s3_peers if not shutil.which(stores.S3_PEERS[peer])]:
         lacking["s3"] = f"{' and '.join(missing)} in PATH; see {HERE / 'README.md'}"

@@ -15,10 +15,11 @@ load_generator(areg areg.c)
 target_include_directories(load_areg PRIVATE ../../../include)
 target_link_libraries(load_areg ${AREG_LIBRARY})
 
+load_generator(api api.c http.c tcp.c)
 load_generator(etcd etcd.c grpc.c tcp.c)
 load_generator(redis redis.c tcp.c)
 
-load_generator(s3 s3.c tcp.c)
+load_generator(s3 s3.c http.c tcp.c)
 target_link_libraries(load_s3 sodium)
 
 load_generator(ceph ceph.c)

@@ -3,13 +3,12 @@
  * UNSIGNED-PAYLOAD. Options: -x ports=A,B,... -x access_key=KEY -x secret_key=KEY; -x create=1 creates the bucket.
  */
 #include "backend.h"
+#include "http.h"
 #include "tcp.h"
 
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,7 +17,7 @@
 #define SCOPE REGION "/s3/aws4_request"
 #define SIGNED_HEADERS "host;x-amz-content-sha256;x-amz-date"
 
-enum { TEXT_BYTES = 1024, HASH_BYTES = 32, HEX_BYTES = 2 * HASH_BYTES + 1, DAY_BYTES = 8, HTTP_OK = 200 };
+enum { TEXT_BYTES = 1024, HASH_BYTES = 32, HEX_BYTES = 2 * HASH_BYTES + 1, DAY_BYTES = 8 };
 
 struct connection {
     struct tcp_reader reader;
@@ -88,40 +87,6 @@ static bool send_request(struct connection *connection, const struct request *re
     return tcp_send_parts(connection->reader.fd, parts, 2);
 }
 
-static bool read_line(struct tcp_reader *reader, char line[TEXT_BYTES])
-{
-    for (size_t i = 0; i < TEXT_BYTES && tcp_read(reader, &line[i], 1); i++) {
-        if (i > 0 && line[i] == '\n') {
-            line[i - 1] = '\0';
-            return true;
-        }
-    }
-    return false;
-}
-
-/* True if the reply is 200, and its body fills `body` exactly. After any other reply, the connection is unusable. */
-static bool read_reply(struct tcp_reader *reader, struct iovec body)
-{
-    static const char length_name[] = "Content-Length:";
-    char line[TEXT_BYTES];
-    if (!read_line(reader, line))
-        return false;
-    const long status = strtol(line + strcspn(line, " "), NULL, 10);
-    size_t body_bytes = 0;
-    while (line[0]) {
-        if (!read_line(reader, line))
-            return false;
-        if (strncasecmp(line, length_name, strlen(length_name)) == 0)
-            body_bytes = strtoul(line + strlen(length_name), NULL, 10);
-    }
-    if (status == HTTP_OK && body_bytes == body.iov_len)
-        return tcp_read(reader, body.iov_base, body_bytes);
-    const bool has_text = status != HTTP_OK && body_bytes < sizeof line && tcp_read(reader, line, body_bytes);
-    warnx("status %ld with %zu bytes: %.*s", status, body_bytes, has_text ? (int)body_bytes : 0, line);
-    shutdown(reader->fd, SHUT_RDWR);
-    return false;
-}
-
 static void *open_connection(unsigned thread_index)
 {
     struct connection *connection = allocated(calloc(1, sizeof *connection));
@@ -131,7 +96,7 @@ static void *open_connection(unsigned thread_index)
         return connection;
     /* This fails if the bucket exists already. */
     if (send_request(connection, &(struct request){.method = "PUT", .path = BUCKET_PATH}))
-        read_reply(&connection->reader, (struct iovec){0});
+        http_read_reply(&connection->reader, NULL);
     close(connection->reader.fd);
     connection->reader = (struct tcp_reader){.fd = tcp_connect(thread_index)};
     return connection;
@@ -151,7 +116,8 @@ static bool put_or_get(void *arg, const struct operation *operation)
     const struct iovec none = {0};
     struct request request = {.method = operation->is_put ? "PUT" : "GET", .body = operation->is_put ? value : none};
     snprintf(request.path, sizeof request.path, BUCKET_PATH "/%s", operation->key);
-    return send_request(connection, &request) && read_reply(&connection->reader, operation->is_put ? none : value);
+    return send_request(connection, &request) &&
+           http_read_reply(&connection->reader, operation->is_put ? &none : &value);
 }
 
 const struct backend backend = {
