@@ -1,3 +1,8 @@
 pkg_check_modules(S3_LIBRARIES REQUIRED IMPORTED_TARGET expat gnutls jansson libcrypto>=3.0 libisal)
-areg_folder(PROGRAM areg-s3 SUBFOLDERS s3 s3/protocol s3/operations
+areg_folder(PROGRAM areg-s3 EXCEPT gateway_main.c SUBFOLDERS api users s3 s3/protocol s3/operations
             LIBRARIES areg_client_cli libareg areg_net_daemon PkgConfig::S3_LIBRARIES)
+add_executable(areg-gateway gateway_main.c)
+set_target_properties(areg-gateway PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin
+                      INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
+target_link_libraries(areg-gateway PRIVATE areg_gateway)
+install(TARGETS areg-gateway RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -16,6 +16,9 @@ enum {
     SLOW_NS_PER_BYTE = 250, /* a client is slow once it is a second behind this pace */
 };
 
+/* One of S3 may have a spool. */
+static const struct connection_cost COSTS[] = {[CONNECTION_S3] = {12, 2}, [CONNECTION_API] = {1, 1}};
+
 /* A stranger waits as if it had come so much later. */
 #define STRANGER_DELAY_NS (5 * SECOND)
 
@@ -24,6 +27,7 @@ static const uint64_t PATIENCE_NS[SHARE_COUNT] = {[SHARE_BUFFER] = 2 * SECOND, [
 
 struct connection {
     struct admission *admission;
+    enum connection_kind kind;
     int fd;
     _Atomic uint64_t progress_ns;
     _Atomic uint64_t entered_ns; /* 0: the gateway waits for the client */
@@ -41,7 +45,7 @@ struct connection {
     uint64_t held_bytes[SHARE_COUNT];
 };
 
-void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max)
+void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count)
 {
     const uint64_t count_max = memory_bytes >> 20;
     const uint64_t block_count = u64_min(memory_bytes / 64 / LARGE_BLOCK_BYTES, UINT16_MAX);
@@ -49,7 +53,7 @@ void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned
         memory_bytes - count_max * CONNECTION_BYTES - block_count * LARGE_BLOCK_BYTES - PROCESS_BYTES;
     *admission = (struct admission){
         .lock = PTHREAD_MUTEX_INITIALIZER,
-        .connection_count_max = (unsigned)u64_min(connection_count_max, count_max),
+        .limit = {(unsigned)u64_min(count_max * COSTS[CONNECTION_S3].weight, INT32_MAX), descriptor_count},
         .block_count = (unsigned)block_count,
         .shares[SHARE_WORK].bytes = shared_bytes / 5,
         .shares[SHARE_BUFFER].bytes = shared_bytes / 5,
@@ -59,6 +63,12 @@ void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned
     TAILQ_INIT(&admission->connections);
     for (unsigned i = 0; i < SHARE_COUNT; i++)
         TAILQ_INIT(&admission->shares[i].queue);
+}
+
+unsigned admission_count_max(const struct admission *admission, enum connection_kind kind)
+{
+    return (unsigned)u64_min(admission->limit.weight / COSTS[kind].weight,
+                             admission->limit.descriptor_count / COSTS[kind].descriptor_count);
 }
 
 bool admission_take_block(struct admission *admission)
@@ -89,11 +99,27 @@ struct admission_figures admission_figures(struct admission *admission)
 
 /* ---------------------------------------------------------------- connections */
 
+/* `sign` is 1 or -1. */
+static void add_cost(struct connection_cost *sum, const struct connection *connection, int sign)
+{
+    sum->weight += (unsigned)sign * COSTS[connection->kind].weight;
+    sum->descriptor_count += (unsigned)sign * COSTS[connection->kind].descriptor_count;
+}
+
+/* Whether it is more than this share of the limit. */
+static bool exceeds(const struct admission *admission, struct connection_cost cost, unsigned share)
+{
+    return cost.weight > admission->limit.weight / share ||
+           cost.descriptor_count > admission->limit.descriptor_count / share;
+}
+
 static void unlist(struct connection *connection)
 {
     TAILQ_REMOVE(&connection->admission->connections, connection, in_all);
     connection->admission->figures.connection_count--;
-    connection->admission->stranger_count -= !connection->is_user;
+    add_cost(&connection->admission->used, connection, -1);
+    if (!connection->is_user)
+        add_cost(&connection->admission->of_strangers, connection, -1);
 }
 
 /* Its thread finds the connection lost, and releases its memory. */
@@ -101,7 +127,7 @@ static void evict(struct connection *connection)
 {
     unlist(connection);
     connection->is_evicted = true;
-    connection->admission->leaving_count++;
+    connection->admission->leaving_count += connection->kind == CONNECTION_S3;
     connection->admission->figures.evicted_count++;
     for (unsigned i = 0; i < SHARE_COUNT; i++)
         connection->admission->shares[i].leaving_bytes += connection->held_bytes[i];
@@ -112,7 +138,7 @@ static void evict(struct connection *connection)
 /* Among the holders of a share, or with SHARE_COUNT among all. NULL: the gateway works for each of them. */
 static struct connection *find_slowest(const struct admission *admission, enum share_kind share)
 {
-    const bool spares_users = share == SHARE_COUNT && 2 * admission->stranger_count > admission->connection_count_max;
+    const bool spares_users = share == SHARE_COUNT && exceeds(admission, admission->of_strangers, 2);
     struct connection *slowest = NULL;
     for (struct connection *at = TAILQ_FIRST(&admission->connections); at; at = TAILQ_NEXT(at, in_all))
         if ((share == SHARE_COUNT ? !at->entered_ns || at->is_waiting : !at->entered_ns && at->held_bytes[share]) &&
@@ -129,25 +155,30 @@ void admission_evict_all(struct admission *admission)
     pthread_mutex_unlock(&admission->lock);
 }
 
-struct connection *connection_create(struct admission *admission, int fd)
+struct connection *connection_create(struct admission *admission, enum connection_kind kind, int fd)
 {
     struct connection *connection = malloc(sizeof *connection);
     if (!connection) {
         shutdown(fd, SHUT_RDWR);
         return NULL;
     }
-    *connection = (struct connection){
-        .admission = admission, .fd = fd, .progress_ns = clock_now_ns(), .woken = PTHREAD_COND_INITIALIZER};
+    *connection = (struct connection){.admission = admission,
+                                      .kind = kind,
+                                      .fd = fd,
+                                      .progress_ns = clock_now_ns(),
+                                      .woken = PTHREAD_COND_INITIALIZER};
     pthread_mutex_lock(&admission->lock);
     TAILQ_INSERT_TAIL(&admission->connections, connection, in_all);
-    admission->stranger_count++;
-    if (++admission->figures.connection_count > admission->connection_count_max) {
+    admission->figures.connection_count++;
+    add_cost(&admission->used, connection, 1);
+    add_cost(&admission->of_strangers, connection, 1);
+    while (!connection->is_evicted && exceeds(admission, admission->used, 1)) {
         struct connection *slowest = find_slowest(admission, SHARE_COUNT);
         evict(slowest ? slowest : connection);
     }
     const int backlog = (int)admission->leaving_count - SPARE_CONNECTION_COUNT / 4;
     pthread_mutex_unlock(&admission->lock);
-    if (backlog > 0) /* Slow a burst down, so that it does not use up the spare connections. */
+    if (backlog > 0 && kind == CONNECTION_S3) /* Slow a burst down, so that it does not use up the spare connections. */
         poll(NULL, 0, backlog * backlog);
     return connection;
 }
@@ -158,7 +189,7 @@ void connection_destroy(struct connection *connection)
         return;
     pthread_mutex_lock(&connection->admission->lock);
     if (connection->is_evicted)
-        connection->admission->leaving_count--;
+        connection->admission->leaving_count -= connection->kind == CONNECTION_S3;
     else
         unlist(connection);
     pthread_mutex_unlock(&connection->admission->lock);
@@ -171,7 +202,8 @@ void connection_trust(struct connection *connection)
     if (connection->is_user)
         return;
     pthread_mutex_lock(&connection->admission->lock);
-    connection->admission->stranger_count -= !connection->is_evicted;
+    if (!connection->is_evicted)
+        add_cost(&connection->admission->of_strangers, connection, -1);
     connection->is_user = true;
     pthread_mutex_unlock(&connection->admission->lock);
 }
@@ -240,6 +272,13 @@ static void evict_stalled(struct admission *admission, struct reservation wanted
             return;
         evict(slowest);
     }
+}
+
+void admission_make_room(struct admission *admission, struct reservation wanted)
+{
+    pthread_mutex_lock(&admission->lock);
+    evict_stalled(admission, wanted, clock_now_ns());
+    pthread_mutex_unlock(&admission->lock);
 }
 
 static bool await_turn(struct connection *connection, struct reservation wanted, uint64_t deadline_ns)

@@ -26,6 +26,9 @@ enum {
     LARGE_BLOCK_BYTES = 512 << 10,    /* of a download, on its way to the socket */
 };
 
+/** One of S3 has a thread and large buffers, so it takes the memory of twelve of the API. */
+enum connection_kind { CONNECTION_S3, CONNECTION_API };
+
 enum share_kind {
     SHARE_WORK,   /* for calls to the cluster; it is never held while the gateway waits for the client */
     SHARE_BUFFER, /* for a small body or reply on its way */
@@ -50,10 +53,12 @@ struct admission_figures {
 
 struct admission {
     pthread_mutex_t lock;
-    unsigned connection_count_max;
-    unsigned block_count; /* large blocks that are free */
-    unsigned stranger_count;
-    unsigned leaving_count;             /* evicted, but not yet destroyed */
+    struct connection_cost {
+        unsigned weight; /* its memory, in connections of the API */
+        unsigned descriptor_count;
+    } limit, used, of_strangers;
+    unsigned block_count;               /* large blocks that are free */
+    unsigned leaving_count;             /* of S3: evicted, but not yet destroyed */
     struct connection_list connections; /* without the evicted ones */
     struct share {
         uint64_t bytes;
@@ -65,7 +70,9 @@ struct admission {
     struct admission_figures figures;
 };
 
-void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max);
+void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count);
+/** If there are no connections of the other kind. */
+unsigned admission_count_max(const struct admission *admission, enum connection_kind kind);
 struct admission_figures admission_figures(struct admission *admission);
 /** False: all large blocks are in use. */
 bool admission_take_block(struct admission *admission);
@@ -74,7 +81,7 @@ void admission_give_block(struct admission *admission);
 void admission_evict_all(struct admission *admission);
 
 /** `fd` stays open until after connection_destroy(). NULL: it is refused, and has been shut down. */
-struct connection *connection_create(struct admission *admission, int fd);
+struct connection *connection_create(struct admission *admission, enum connection_kind kind, int fd);
 void connection_destroy(struct connection *connection);
 /** It is a user's from now on. */
 void connection_trust(struct connection *connection);
@@ -91,6 +98,8 @@ bool connection_must_yield(const struct connection *connection);
 
 /** Make the connection hold at least so much. False: it was evicted, or the deadline has passed (0: do not wait). */
 bool connection_reserve(struct connection *connection, struct reservation wanted, uint64_t deadline_ns);
+/** Close the stalled holders that keep this reservation out. A wait in connection_reserve() does that by itself. */
+void admission_make_room(struct admission *admission, struct reservation wanted);
 bool connection_holds(const struct connection *connection, enum share_kind share);
 void connection_release(struct connection *connection, enum share_kind share);
 

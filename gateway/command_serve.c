@@ -1,16 +1,18 @@
 /*
- * areg-s3 serve. After the start, the main thread takes signals and probes the pool. In between it sends what
- * finished requests have left for slow hosts.
+ * areg-gateway serve, and areg-s3 serve. After the start, the main thread takes signals and probes the cluster. In
+ * between it sends what finished requests have left for slow hosts.
  */
 #include "core/base/minmax.h"
 #include "core/cli/environment.h"
 #include "core/os/cgroup.h"
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
+#include "gateway/api/api.h"
 #include "gateway/commands.h"
+#include "gateway/s3/http.h"
 #include "gateway/s3/protocol/lifecycle.h"
 #include "gateway/s3/stored.h"
-#include "gateway/server.h"
+#include "gateway/tls.h"
 #include "net/crypto/secret_file.h"
 #include "net/daemon/idle_meter.h"
 #include "net/daemon/notify.h"
@@ -26,13 +28,23 @@ enum {
     STOP_MS = 10000,
     OWN_DESCRIPTOR_COUNT = 384, /* for the hosts, the metrics' server and files */
     HUB_DESCRIPTOR_COUNT = HOST_COUNT_MAX + 4,
+    LOOP_DESCRIPTOR_COUNT = 32, /* of the API, for each hub */
     HUB_COUNT_DEFAULT_MAX = 32,
+    OWN_FLAG_COUNT_MAX = 5,
+    API_INFLIGHT_MAX = 256, /* of a handle; their values take memory before the gateway can count it */
+};
+
+struct port {
+    const char *listen; /* NULL: it is not served */
+    int fd;             /* until its server takes it */
+    char url[ADDRESS_BYTES_MAX + sizeof "https"];
 };
 
 struct service {
     const struct call *call;
     const char *users_path;
-    const char *listen;
+    struct port s3;
+    struct port api;
     const char *metrics_listen;
     const char *log_format;
     struct tls_files tls;
@@ -47,11 +59,11 @@ struct service {
     struct areg_client *client;
     bool has_read_pool;
     bool has_refused_pool; /* in the present outage */
-    struct MHD_Daemon *server;
+    struct MHD_Daemon *s3_server;
+    struct api *api_server;
     struct http_server *metrics_server;
     struct notifier notifier;
     sigset_t signals;
-    char endpoint[ADDRESS_BYTES_MAX + sizeof "https"];
     char why[WHY_TEXT_BYTES];
 };
 
@@ -61,7 +73,7 @@ static enum areg_error load_users(struct service *service)
 {
     struct gateway *gateway = &service->gateway;
     struct users users = {0};
-    const enum areg_error error = users_read(&users, service->users_path, service->why);
+    const enum areg_error error = service->users_path ? users_read(&users, service->users_path, service->why) : AREG_OK;
     if (!error && users.warning[0])
         log_write(&gateway->log, LOG_WARN, "%s", users.warning);
     pthread_mutex_lock(&gateway->users_lock);
@@ -86,10 +98,12 @@ static void reload(struct service *service)
 }
 
 /* This read also keeps the handle up to date with the hosts of the cluster. */
-static enum areg_error read_pool(struct areg_client *client, char why[WHY_TEXT_BYTES])
+static enum areg_error read_pool(const struct service *service, struct areg_client *client, char why[WHY_TEXT_BYTES])
 {
-    struct areg_object *object;
-    enum areg_error error = areg_object_open(client, BUCKETS_PREFIX, strlen(BUCKETS_PREFIX), NULL, &object);
+    struct areg_object *object = NULL;
+    enum areg_error error = service->s3.listen
+                                ? areg_object_open(client, BUCKETS_PREFIX, strlen(BUCKETS_PREFIX), NULL, &object)
+                                : areg_stat(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), NULL, NULL, &(uint64_t){0});
     error = why_fail(why, error == AREG_ENOTFOUND ? AREG_OK : error, "%s", areg_detail(client));
     areg_object_close(object);
     return error;
@@ -97,7 +111,7 @@ static enum areg_error read_pool(struct areg_client *client, char why[WHY_TEXT_B
 
 static enum areg_error probe(struct service *service)
 {
-    const enum areg_error error = read_pool(service->client, service->why);
+    const enum areg_error error = read_pool(service, service->client, service->why);
     handles_refresh(&service->gateway.handles, service->client);
     return error;
 }
@@ -124,20 +138,35 @@ static bool finds_bucket(struct service *service, struct areg_client *client)
     return has_bucket;
 }
 
+static bool finds_data(struct service *service, struct areg_client *client)
+{
+    if (service->s3.listen)
+        return finds_bucket(service, client);
+    return areg_stat(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), NULL, NULL, &(uint64_t){0}) == AREG_OK;
+}
+
+/* Without S3, the gateway probes the pool of the users. */
+static bool open_client(const struct service *service, struct areg_client **client, enum exit_code *code)
+{
+    struct call call = *service->call;
+    call.flags.pool = service->s3.listen ? call.flags.pool : service->gateway.user_store.place.pool;
+    return call_open(&call, client, code);
+}
+
 /*
  * A handle never leaves its cluster and its pool. But both may have been made anew, and restored from an export. A new
- * handle would also take a cluster that has come back empty. So after an outage, the pool must have a bucket. An
- * `error` of AREG_EINVAL is no outage: the admin has deleted the pool.
+ * handle would also take a cluster that has come back empty. So after an outage, the pool must have data. An `error`
+ * of AREG_EINVAL is no outage: the admin has deleted the pool.
  */
 static bool start_over(struct service *service, enum areg_error error)
 {
     struct areg_client *client;
     enum exit_code code;
     char why[WHY_TEXT_BYTES];
-    if (!call_open(service->call, &client, &code))
+    if (!open_client(service, &client, &code))
         return false;
     const bool may_be_empty = error == AREG_EINVAL || !service->has_read_pool;
-    const bool is_found = read_pool(client, why) == AREG_OK && (may_be_empty || finds_bucket(service, client));
+    const bool is_found = read_pool(service, client, why) == AREG_OK && (may_be_empty || finds_data(service, client));
     areg_close(is_found ? service->client : client);
     if (!is_found)
         return false;
@@ -189,14 +218,13 @@ static void serve(struct service *service)
         probed_ms = clock_now_ms();
     }
     gateway->is_stopping = true;
-    server_quiesce(service->server);
+    if (service->s3_server)
+        s3_quiesce(service->s3_server);
     notify_send(&service->notifier, "STOPPING=1");
     log_write(&gateway->log, LOG_INFO, "stopping; requests under way have 10 s to finish");
     const uint64_t until_ms = clock_now_ms() + STOP_MS;
     while (gateway->request_count > 0 && clock_now_ms() < until_ms && tick(service))
         continue;
-    server_close(service->server, gateway);
-    expirer_stop(gateway);
 }
 
 /* ---------------------------------------------------------------- starting */
@@ -208,12 +236,12 @@ static void set_limits(struct service *service)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
     const unsigned count = (unsigned)getdtablesize();
     const unsigned first_count = (unsigned)u64_min(count / 2, OWN_DESCRIPTOR_COUNT + 2 * SPARE_CONNECTION_COUNT);
+    const unsigned each_count = HUB_DESCRIPTOR_COUNT + (service->api.listen ? LOOP_DESCRIPTOR_COUNT : 0);
     /* Further hubs may take half of the other descriptors. */
-    const unsigned further_count =
-        (unsigned)u64_min(service->hub_count - 1, (count - first_count) / 2 / HUB_DESCRIPTOR_COUNT);
-    const unsigned own_count = first_count + further_count * HUB_DESCRIPTOR_COUNT;
+    const unsigned further_count = (unsigned)u64_min(service->hub_count - 1, (count - first_count) / 2 / each_count);
+    const unsigned own_count = first_count + further_count * each_count;
     service->gateway.handles.hub_count = 1 + further_count;
-    admission_init(&service->gateway.admission, service->memory_bytes, (count - own_count) / 2); /* each with a spool */
+    admission_init(&service->gateway.admission, service->memory_bytes, count - own_count);
     /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
     mallopt(M_ARENA_MAX, 1); /* Each further heap would keep its own freed memory. */
     mallopt(M_MMAP_THRESHOLD, 8 << 20);
@@ -249,23 +277,32 @@ static void warn_if_hidden(const struct service *service, const char *address, c
                   strrchr(bound, ':') + 1);
 }
 
-static enum areg_error open_listeners(struct service *service, int *fd)
+static enum areg_error open_port(struct service *service, struct port *port)
 {
-    const struct http_handler metrics = {s3_metrics_answer, &service->gateway};
     char address[ADDRESS_BYTES_MAX + 1];
     char bound[ADDRESS_BYTES_MAX + 1];
     char *why = service->why;
-    if (expand_address(service->listen, address, why))
+    if (!port->listen)
+        return AREG_OK;
+    if (expand_address(port->listen, address, why))
         return AREG_EINVAL;
-    if (listener_open(fd, address, bound, why))
+    if (listener_open(&port->fd, address, bound, why))
         return refuse_address(why);
     warn_if_hidden(service, address, bound);
     if (!text_begins(bound, "tcp://127.") && !text_begins(bound, "tcp://[::1]") && !service->tls.certificate &&
         !service->allows_plain)
         return why_fail(why, AREG_EINVAL, "other machines can reach %s; give --tls-cert and --tls-key, or --plain-http",
-                        service->listen);
-    snprintf(service->endpoint, sizeof service->endpoint, "%s%s", service->tls.certificate ? "https" : "http",
-             bound + strlen("tcp"));
+                        port->listen);
+    snprintf(port->url, sizeof port->url, "%s%s", service->tls.certificate ? "https" : "http", bound + strlen("tcp"));
+    return AREG_OK;
+}
+
+static enum areg_error open_metrics(struct service *service)
+{
+    const struct http_handler metrics = {metrics_answer, &service->gateway};
+    char address[ADDRESS_BYTES_MAX + 1];
+    char bound[ADDRESS_BYTES_MAX + 1];
+    char *why = service->why;
     if (!service->metrics_listen)
         return AREG_OK;
     if (expand_address(service->metrics_listen, address, why))
@@ -277,84 +314,124 @@ static enum areg_error open_listeners(struct service *service, int *fd)
     return AREG_OK;
 }
 
+static bool start_servers(struct service *service)
+{
+    struct gateway *gateway = &service->gateway;
+    if (service->s3.listen && expirer_start(gateway, service->day_ms / 1000))
+        service->s3_server = s3_open(gateway, service->s3.fd);
+    if (service->api.listen)
+        service->api_server = api_open(gateway, service->api.fd);
+    return !service->s3.listen == !service->s3_server && !service->api.listen == !service->api_server;
+}
+
+static void stop_servers(struct service *service)
+{
+    api_close(service->api_server);
+    if (service->s3_server)
+        s3_close(service->s3_server, &service->gateway);
+    expirer_stop(&service->gateway);
+    user_store_stop(&service->gateway.user_store);
+}
+
 /* A cluster that is down may come back, so the gateway starts without it. */
 static enum areg_error start(struct service *service)
 {
     struct gateway *gateway = &service->gateway;
     uint64_t first_id = 0;
-    int fd = -1;
     enum areg_error error = load_users(service);
     if (!error && service->tls.certificate)
         error = tls_load(service->tls, service->why);
-    error = error ? error : open_listeners(service, &fd);
+    error = error ? error : open_port(service, &service->s3);
+    error = error ? error : open_port(service, &service->api);
+    error = error ? error : open_metrics(service);
     if (error)
         return error;
     error = probe(service);
     if (error == AREG_EINVAL)
-        return why_fail(service->why, error, "check --pool: %s", areg_detail(service->client));
+        return why_fail(service->why, error, "check %s: %s", service->s3.listen ? "--pool" : "--users-pool",
+                        areg_detail(service->client));
     if (error && error != AREG_EUNAVAIL)
         return error;
     gateway->is_cluster_up = true;
     note_probe(service, error);
     if (secret_generate(&first_id, sizeof first_id))
         gateway->next_request_id = first_id;
-    gateway->endpoint = service->endpoint;
+    gateway->endpoint = service->s3.url;
     gateway->is_encrypted = areg_has_value_keys(service->client);
-    if (log_start(&gateway->log) == AREG_OK && expirer_start(gateway, service->day_ms / 1000))
-        service->server = server_open(gateway, fd, service->tls);
-    if (service->server)
-        return AREG_OK;
-    expirer_stop(gateway);
-    return why_fail(service->why, AREG_EIO, "out of memory, threads or file descriptors");
+    gateway->timeout_ms = areg_timeout_ms(service->client);
+    if (log_start(&gateway->log) != AREG_OK)
+        return why_fail(service->why, AREG_EIO, "cannot start a thread");
+    error = gateway->user_store.client ? user_store_start(&gateway->user_store, service->why) : AREG_OK;
+    if (!error && !start_servers(service))
+        return why_fail(service->why, AREG_EIO, "out of memory, threads or file descriptors");
+    return error;
+}
+
+static void print_addresses(const struct call *call, const struct service *service)
+{
+    const bool is_only_s3 = call->command == &command_serve_s3;
+    if (!call->flags.json) {
+        if (service->api.listen)
+            printf("AREG_URL=%s\n", service->api.url);
+        if (service->s3.listen)
+            printf("%s%s\n", is_only_s3 ? "" : "AWS_ENDPOINT_URL=", service->s3.url);
+        return;
+    }
+    struct json_writer json = json_begin_document(stdout);
+    if (service->api.listen)
+        json_string(&json, "api", service->api.url);
+    if (service->s3.listen)
+        json_string(&json, is_only_s3 ? "endpoint" : "s3", service->s3.url);
+    if (service->metrics_server)
+        json_string(&json, "metrics", http_server_address(service->metrics_server));
+    json_end_document(&json);
 }
 
 static void announce(const struct call *call, struct service *service)
 {
     const struct gateway *gateway = &service->gateway;
-    log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users: %zu", service->endpoint,
-              gateway->admission.connection_count_max, gateway->users.count);
+    if (service->s3.listen)
+        log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users%s: %zu", service->s3.url,
+                  admission_count_max(&gateway->admission, CONNECTION_S3),
+                  gateway->user_store.place.key_path ? " in the file" : "", gateway->users.count);
+    if (service->api.listen)
+        log_write(&gateway->log, LOG_INFO, "serving the API at %s, for up to %u connections", service->api.url,
+                  admission_count_max(&gateway->admission, CONNECTION_API));
     if (gateway->handles.hub_count < service->hub_count)
         log_write(&gateway->log, LOG_WARN, "using %u of %u hubs, for lack of file descriptors; raise ulimit -n",
                   gateway->handles.hub_count, (unsigned)service->hub_count);
     else
         log_write(&gateway->log, LOG_INFO, "hubs: up to %u", gateway->handles.hub_count);
-    if (gateway->expirer.day_s != DAY_S)
+    if (service->s3.listen && gateway->expirer.day_s != DAY_S)
         log_write(&gateway->log, LOG_WARN, "objects expire early: a day of the lifecycle rules has %u s",
                   (unsigned)gateway->expirer.day_s);
     if (service->metrics_server)
         log_write(&gateway->log, LOG_INFO, "metrics at http://%s/metrics",
                   http_server_address(service->metrics_server));
-    if (call->flags.json) {
-        struct json_writer json = json_begin_document(stdout);
-        json_string(&json, "endpoint", service->endpoint);
-        if (service->metrics_server)
-            json_string(&json, "metrics", http_server_address(service->metrics_server));
-        json_end_document(&json);
-    } else {
-        puts(service->endpoint);
-    }
+    print_addresses(call, service);
     fflush(stdout);
-    notify_send(&service->notifier, "READY=1\nSTATUS=serving %s", service->endpoint);
+    notify_send(&service->notifier, "READY=1\nSTATUS=serving %s",
+                service->s3.listen ? service->s3.url : service->api.url);
     if (service->ready_fd > 0) {
         dprintf((int)service->ready_fd, "ready\n");
         close((int)service->ready_fd);
     }
 }
 
-static bool parse(struct call *call, struct service *service, enum exit_code *code)
+/* ---------------------------------------------------------------- the commands */
+
+/* `own`: the flags of only this command. */
+static bool parse(struct call *call, struct service *service, const struct flag *own, enum exit_code *code)
 {
     struct gateway *gateway = &service->gateway;
-    const struct flag flags[] = {
-        {"users", 0, FLAG_TEXT, &service->users_path, "FILE", "the file of users (default: " USERS_PATH ")", 0, 0},
-        {"listen", 0, FLAG_TEXT, &service->listen, "ADDRESS",
-         "HOST:PORT; port 0 is a free one (default: 127.0.0.1:7680)", 0, 0},
+    const struct flag shared[] = {
         {"tls-cert", 0, FLAG_TEXT, &service->tls.certificate, "FILE", "serve HTTPS with this chain of certificates", 0,
          0},
         {"tls-key", 0, FLAG_TEXT, &service->tls.key, "FILE", "the private key of the certificate", 0, 0},
         {"plain-http", 0, FLAG_SWITCH, &service->allows_plain, NULL, "serve other machines without TLS", 0, 0},
         {"domain", 0, FLAG_TEXT, &gateway->domain, "NAME", "also take buckets from host names like BUCKET.NAME", 0, 0},
         {"memory", 0, FLAG_BYTES, &service->memory_bytes, "SIZE",
-         "limit the memory; each MiB allows one connection (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
+         "limit the memory; each MiB allows one connection of S3 (default: 1GiB)", GATEWAY_BYTES_MIN, 0},
         {"hubs", 0, FLAG_COUNT, &service->hub_count, "COUNT",
          "connect to each host up to COUNT times, to use as many cores (default: one for each of up to 32 cores)", 1,
          AREG_HUB_COUNT_MAX},
@@ -368,8 +445,15 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
         {"ready-fd", 0, FLAG_COUNT, &service->ready_fd, "N", "write \"ready\" to file descriptor N once it serves", 3,
          INT32_MAX},
         {0}};
+    struct flag flags[OWN_FLAG_COUNT_MAX + sizeof shared / sizeof *shared];
+    size_t count = 0;
+    for (; own[count].name; count++)
+        flags[count] = own[count];
+    memcpy(flags + count, shared, sizeof shared);
     if (!call_parse(call, flags, code))
         return false;
+    gateway->has_tls = service->tls.certificate != NULL;
+    gateway->has_api = service->api.listen != NULL;
     gateway->idle_s = (unsigned)((service->idle_ms + 999) / 1000);
     gateway->log = (struct log){.level = call->flags.verbose ? LOG_DEBUG
                                          : call->flags.quiet ? LOG_WARN
@@ -388,48 +472,107 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
     return *code == EXIT_CODE_OK;
 }
 
-static enum exit_code run_serve(struct call *call)
+static enum exit_code run_service(struct call *call, struct service *service)
 {
-    struct service service = {.call = call,
-                              .users_path = USERS_PATH,
-                              .listen = "7680",
-                              .log_format = "text",
-                              .memory_bytes = 1 << 30,
-                              .hub_count = u64_min(cgroup_core_count(), HUB_COUNT_DEFAULT_MAX),
-                              .idle_ms = 60000,
-                              .day_ms = DAY_S * UINT64_C(1000)};
-    struct gateway *gateway = &service.gateway;
+    struct gateway *gateway = &service->gateway;
+    struct user_store *store = &gateway->user_store;
     enum exit_code code;
-    if (!parse(call, &service, &code))
-        return code;
-    set_limits(&service);
+    set_limits(service);
     signal(SIGPIPE, SIG_IGN);
-    sigemptyset(&service.signals);
-    sigaddset(&service.signals, SIGHUP);
-    sigaddset(&service.signals, SIGINT);
-    sigaddset(&service.signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &service.signals, NULL);
-    if (!call_open(call, &service.client, &code))
+    sigemptyset(&service->signals);
+    sigaddset(&service->signals, SIGHUP);
+    sigaddset(&service->signals, SIGINT);
+    sigaddset(&service->signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &service->signals, NULL);
+    call->flags.inflight_max = gateway->has_api ? API_INFLIGHT_MAX : 0;
+    store->call = call;
+    store->log = &gateway->log;
+    if ((gateway->has_api || store->place.key_path) && !user_place_open(call, store->place, &store->client, &code))
         return code;
-    process_series_open(&gateway->metrics.process);
-    notify_open(&service.notifier, &gateway->log);
-    const enum areg_error error = start(&service);
-    if (!error) {
-        announce(call, &service);
-        serve(&service);
+    if (!open_client(service, &service->client, &code)) {
+        user_store_stop(store);
+        return code;
     }
-    http_server_close(service.metrics_server);
-    notify_close(&service.notifier);
+    process_series_open(&gateway->metrics.process);
+    notify_open(&service->notifier, &gateway->log);
+    const enum areg_error error = start(service);
+    if (!error) {
+        announce(call, service);
+        serve(service);
+    }
+    http_server_close(service->metrics_server);
+    stop_servers(service);
+    notify_close(&service->notifier);
     process_series_close(&gateway->metrics.process);
     draft_close(&gateway->metrics.page);
     handles_fini(&gateway->handles);
-    areg_close(service.client);
+    areg_close(service->client);
     users_fini(&gateway->users);
     log_stop(&gateway->log);
-    return error ? call_fail_error(call, error, "%s", service.why) : EXIT_CODE_OK;
+    return error ? call_fail_error(call, error, "%s", service->why) : EXIT_CODE_OK;
+}
+
+static void set_defaults(struct service *service, const struct call *call)
+{
+    service->call = call;
+    service->log_format = "text";
+    service->memory_bytes = 1 << 30;
+    service->hub_count = u64_min(cgroup_core_count(), HUB_COUNT_DEFAULT_MAX);
+    service->idle_ms = 60000;
+    service->day_ms = DAY_S * UINT64_C(1000);
+    service->gateway.user_store.place.pool = USERS_POOL_DEFAULT;
+}
+
+static enum exit_code run_serve(struct call *call)
+{
+    struct service service = {0};
+    const struct user_place *place = &service.gateway.user_store.place;
+    const struct flag flags[OWN_FLAG_COUNT_MAX + 1] = {
+        {"api", 0, FLAG_TEXT, &service.api.listen, "ADDRESS", "serve the API on PORT or HOST:PORT, like 7690", 0, 0},
+        {"s3", 0, FLAG_TEXT, &service.s3.listen, "ADDRESS", "serve the object pool of --pool to S3 clients, like 7680",
+         0, 0},
+        USER_PLACE_FLAGS(&service.gateway.user_store.place),
+        {"users", 0, FLAG_TEXT, &service.users_path, "FILE", "a file of further users for S3 (default: none)", 0, 0}};
+    enum exit_code code;
+    set_defaults(&service, call);
+    if (!parse(call, &service, flags, &code))
+        return code;
+    if (!service.api.listen && !service.s3.listen)
+        return call_fail_usage(call, "give --api ADDRESS, --s3 ADDRESS, or both");
+    if (!service.api.listen && !place->key_path && !service.users_path)
+        return call_fail_usage(call, "give --users-key FILE for the users in the cluster, or --users FILE");
+    return run_service(call, &service);
+}
+
+static enum exit_code run_serve_s3(struct call *call)
+{
+    struct service service = {.users_path = USERS_PATH, .s3.listen = "7680"};
+    const struct flag flags[OWN_FLAG_COUNT_MAX + 1] = {
+        {"users", 0, FLAG_TEXT, &service.users_path, "FILE", "the file of users (default: " USERS_PATH ")", 0, 0},
+        {"listen", 0, FLAG_TEXT, &service.s3.listen, "ADDRESS",
+         "HOST:PORT; port 0 is a free one (default: 127.0.0.1:7680)", 0, 0}};
+    enum exit_code code;
+    set_defaults(&service, call);
+    return parse(call, &service, flags, &code) ? run_service(call, &service) : code;
 }
 
 const struct command command_serve = {
+    .name = "serve",
+    .synopsis = "serve [FLAG...]",
+    .summary = "run a gateway",
+    .text =
+        "Serve the HTTP API, S3 or both, and print their addresses. A gateway has no state, so any number may serve\n"
+        "one cluster. Port 0 is a free one. SIGHUP reloads the certificate and the file of users. After SIGTERM,\n"
+        "streams and waits end, and other requests have 10 s to finish.\n\n"
+        "The flags from --api to --ready-fd can also be set by variables, such as AREG_GATEWAY_USERS_KEY=FILE and\n"
+        "AREG_GATEWAY_PLAIN_HTTP=true. A flag overrides its variable.",
+    .variable_prefix = "AREG_GATEWAY_",
+    .examples = "  areg-gateway serve --users-key users.secret --api 7690\n"
+                "  areg-gateway serve --users-key users.secret --api 7690 --s3 7680 --pool s3\n",
+    .run = run_serve,
+};
+
+const struct command command_serve_s3 = {
     .name = "serve",
     .synopsis = "serve [FLAG...]",
     .summary = "run a gateway",
@@ -441,5 +584,5 @@ const struct command command_serve = {
     .variable_prefix = "AREG_S3_",
     .examples = "  areg-s3 serve --pool s3 --users users.conf\n"
                 "  areg-s3 serve --pool s3 --listen 0.0.0.0:7680 --tls-cert cert.pem --tls-key key.pem\n",
-    .run = run_serve,
+    .run = run_serve_s3,
 };

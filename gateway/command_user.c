@@ -1,259 +1,374 @@
 /*
- * areg-s3 user: edits the file of users. It needs neither the cluster nor a gateway.
+ * areg-gateway user: changes the users in the cluster. It needs their key, but no gateway.
  */
 #include "core/cli/table.h"
-#include "core/os/clock.h"
-#include "core/os/shown_path.h"
+#include "core/cluster/config.h"
+#include "core/register/key.h"
 #include "core/text/append.h"
-#include "core/text/json_writer.h"
 #include "gateway/commands.h"
-#include "gateway/users.h"
-#include "net/crypto/secret_file.h"
+#include "gateway/users/edit.h"
+#include "gateway/users/store.h"
 
-#include <errno.h>
-#include <poll.h>
 #include <stdlib.h>
-#include <sys/file.h>
-#include <unistd.h>
 
-#define USERS_FLAG(path)                                                                                               \
-    {                                                                                                                  \
-        "users", 0, FLAG_TEXT, path, "FILE", "the file of users (default: $AREG_S3_USERS, else " USERS_PATH ")", 0, 0  \
-    }
-#define EDIT __attribute__((cleanup(edit_fini))) struct edit
+enum { RIGHTS_TEXT_BYTES = 400 };
 
-enum { LOCK_MS = 5000, ACCESS_KEY_BYTES = 20, SECRET_KEY_BYTES = 40 };
+/* ---------------------------------------------------------------- flags */
 
-struct edit {
-    const char *path;
-    int lock_fd; /* 0: none */
-    struct users users;
-    char why[WHY_TEXT_BYTES];
+struct given_rights {
+    struct flag_texts read_prefixes, write_prefixes, read_pools, write_pools;
+    struct flag_texts read, append, write;
+    /* What the account borrows. */
+    char pools[KEY_RIGHT_COUNT_MAX][POOL_NAME_BYTES_MAX + 1];
+    char patterns[3][PATTERNS_BYTES_MAX + 2];
 };
 
-/* The file that a gateway with the same variables reads. */
-static const char *default_path(void)
-{
-    const char *path = secure_getenv("AREG_S3_USERS");
-    return path && path[0] ? path : USERS_PATH;
-}
+/* clang-format off */
+#define RIGHTS_FLAGS(given, account)                                                                                   \
+    {"read-prefix", 0, FLAG_TEXTS, &(given).read_prefixes, "PREFIX", "may read the keys with PREFIX; '' is all", 0, 0},\
+    {"write-prefix", 0, FLAG_TEXTS, &(given).write_prefixes, "PREFIX", "may read and write them", 0, 0},               \
+    {"read-pool", 0, FLAG_TEXTS, &(given).read_pools, "POOL[:PREFIX]", "may read this pool, or a prefix of it", 0, 0}, \
+    {"write-pool", 0, FLAG_TEXTS, &(given).write_pools, "POOL[:PREFIX]", "may read and write it", 0, 0},               \
+    {"create-buckets", 0, FLAG_SWITCH, &(account).creates_buckets, NULL,                                               \
+     "may create buckets, and use and delete them", 0, 0},                                                             \
+    {"read", 0, FLAG_TEXTS, &(given).read, "PATTERNS", "may list and read these buckets: 'photos,logs-*'", 0, 0},      \
+    {"append", 0, FLAG_TEXTS, &(given).append, "PATTERNS", "may also create objects in them", 0, 0},                   \
+    {"write", 0, FLAG_TEXTS, &(given).write, "PATTERNS", "may also replace and delete objects", 0, 0},                 \
+    {"admin", 0, FLAG_SWITCH, &(account).is_admin, NULL, "may manage users, and use all pools and buckets", 0, 0}
+#define KEYS_FLAG(is_given)                                                                                            \
+    {"keys-from-env", 0, FLAG_SWITCH, is_given, NULL,                                                                  \
+     "take AREG_TOKEN, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from the environment, where they are set", 0, 0}
+/* clang-format on */
 
-static void edit_fini(struct edit *edit)
+static const char *join(const struct flag_texts *texts, char joined[PATTERNS_BYTES_MAX + 2])
 {
-    users_fini(&edit->users);
-    if (edit->lock_fd > 0)
-        close(edit->lock_fd);
-}
-
-static enum exit_code edit_outcome(const struct call *call, const struct edit *edit, enum areg_error error)
-{
-    return error ? call_fail_error(call, error, "%s", edit->why) : EXIT_CODE_OK;
-}
-
-static enum exit_code edit_read(const struct call *call, struct edit *edit)
-{
-    const enum areg_error error = users_read(&edit->users, edit->path, edit->why);
-    if (!error && edit->users.warning[0])
-        call_warn(call, "warning: %s", edit->users.warning);
-    return edit_outcome(call, edit, error);
-}
-
-/* The lock keeps concurrent commands from losing a user. It is on the directory, because the file is replaced. */
-static enum exit_code edit_begin(const struct call *call, struct edit *edit)
-{
-    const uint64_t until_ms = clock_now_ms() + call->flags.timeout_ms;
-    edit->lock_fd = secret_file_open_directory(edit->path);
-    while (flock(edit->lock_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        if (clock_now_ms() > until_ms)
-            return call_fail(call, EXIT_CODE_ERROR, "another command is changing %s; try again", edit->path);
-        poll(NULL, 0, 10);
-    }
-    const bool is_new = access(edit->path, F_OK) != 0 && errno == ENOENT && shown_path(edit->path) == edit->path;
-    return is_new ? EXIT_CODE_OK : edit_read(call, edit);
-}
-
-static enum exit_code edit_commit(const struct call *call, struct edit *edit)
-{
-    const enum exit_code code = edit_outcome(call, edit, users_write(&edit->users, edit->path, edit->why));
-    if (!code)
-        call_say(call, "to apply this to a running gateway: systemctl reload areg-s3, or send it SIGHUP");
-    return code;
-}
-
-static bool generate_key(char *key, size_t bytes)
-{
-    if (!secret_generate(key, bytes))
-        return false;
-    for (size_t i = 0; i < bytes; i++)
-        key[i] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"[(unsigned char)key[i] % 32];
-    return true;
-}
-
-static const char *set_patterns(struct users *users, const char *name, const struct flag_texts *texts)
-{
-    char joined[PATTERNS_BYTES_MAX + 2] = "";
     for (unsigned i = 0; i < texts->count; i++)
-        text_append(joined, sizeof joined, "%s%s", i ? "," : "", texts->at[i]);
-    return users_set(users, name, joined);
+        text_append(joined, PATTERNS_BYTES_MAX + 2, "%s%s", i ? "," : "", texts->at[i]);
+    return joined;
+}
+
+static void take_rights(struct fields *fields, struct given_rights *given, struct account *account)
+{
+    const struct {
+        const struct flag_texts *texts;
+        bool may_write;
+        bool has_pool;
+    } lists[] = {{&given->read_prefixes, false, false},
+                 {&given->write_prefixes, true, false},
+                 {&given->read_pools, false, true},
+                 {&given->write_pools, true, true}};
+    account->read = join(&given->read, given->patterns[0]);
+    account->append = join(&given->append, given->patterns[1]);
+    account->write = join(&given->write, given->patterns[2]);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        for (unsigned j = 0; j < lists[i].texts->count; j++) {
+            if (account->right_count == KEY_RIGHT_COUNT_MAX) {
+                fields_fail(fields, AREG_EINVAL, "a user can have at most %d rights for keys", KEY_RIGHT_COUNT_MAX);
+                return;
+            }
+            const char *text = lists[i].texts->at[j];
+            const size_t pool_bytes = lists[i].has_pool ? strcspn(text, ":") : 0;
+            char *pool = given->pools[account->right_count];
+            if (lists[i].has_pool && (!text_copy(pool, sizeof *given->pools, slice_borrow(text, pool_bytes)) || !*pool))
+                fields_fail(fields, AREG_EINVAL, "\"%.64s\" does not begin with the name of a pool", text);
+            const char *prefix = text + pool_bytes + (lists[i].has_pool && text[pool_bytes]);
+            account->rights[account->right_count++] =
+                (struct key_right){lists[i].may_write, pool, slice_of_text(prefix)};
+        }
+    }
+}
+
+static void take_variable(struct fields *fields, const char *name, char *to, size_t room_bytes)
+{
+    const char *value = secure_getenv(name);
+    if (value && !text_copy(to, room_bytes, slice_of_text(value)))
+        fields_fail(fields, AREG_EINVAL, "%s can have at most %zu characters", name, room_bytes - 1);
+}
+
+static void make_key(struct fields *fields, bool takes_variables, struct new_key *key)
+{
+    if (takes_variables) {
+        take_variable(fields, "AREG_TOKEN", key->token, sizeof key->token);
+        take_variable(fields, "AWS_ACCESS_KEY_ID", key->access_key, sizeof key->access_key);
+        take_variable(fields, "AWS_SECRET_ACCESS_KEY", key->secret_key, sizeof key->secret_key);
+    }
+    if (!new_key_complete(key))
+        fields_fail(fields, AREG_EIO, "the system gives no random numbers; nothing was changed");
+}
+
+/* The variables of "serve", for only these two flags. */
+static struct user_place default_place(void)
+{
+    const char *pool = secure_getenv("AREG_GATEWAY_USERS_POOL");
+    return (struct user_place){pool && pool[0] ? pool : USERS_POOL_DEFAULT, secure_getenv("AREG_GATEWAY_USERS_KEY")};
+}
+
+/* ---------------------------------------------------------------- changing */
+
+struct change {
+    struct user_place place;
+    struct user_edit edit;
+    struct fields fields;
+    bool is_first;
+};
+
+static enum areg_change apply(const void *data, size_t data_bytes, struct areg_value **next, void *arg)
+{
+    struct change *change = arg;
+    struct draft text = {0};
+    change->fields = (struct fields){0};
+    change->is_first = !data;
+    user_edit_apply(&change->fields, &change->edit, slice_borrow(data, data_bytes), &text);
+    *next = change->fields.error ? NULL : areg_value_create(text.bytes);
+    if (*next)
+        memcpy(areg_value_data_mutable(*next), text.at, text.bytes);
+    draft_close(&text);
+    return change->fields.error ? AREG_LEAVE : AREG_WRITE;
+}
+
+/* A request without a pool would reach the users in a pool of the cluster file. The new register shows that. */
+static enum areg_error check_own_pool(struct areg_client *client, struct areg_tag written, struct fields *fields)
+{
+    struct areg_tag tag;
+    if (areg_use_pool(client, "") != AREG_OK ||
+        areg_stat(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), NULL, &tag, &(uint64_t){0}) != AREG_OK ||
+        tag.z != written.z || tag.writer != written.writer)
+        return AREG_OK;
+    fields_fail(fields, AREG_EINVAL,
+                "the users need a pool of their own, not one of the cluster file: areg-reconfig pool create users "
+                "--transactional --shards 1");
+    return areg_del(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), &(struct areg_op_options){.base = &tag}, NULL);
+}
+
+static void print_change(const struct call *call, const struct user_edit *edit)
+{
+    const struct new_key *key = &edit->key;
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        if (key->token[0])
+            new_key_print(&json, edit->account.name, key);
+        else
+            json_string(&json, "name", edit->account.name);
+        json_end_document(&json);
+    } else if (key->token[0]) {
+        printf("AREG_TOKEN=%s\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key->token, key->access_key,
+               key->secret_key);
+    }
+}
+
+static enum exit_code commit(struct call *call, struct change *change)
+{
+    struct fields *fields = &change->fields;
+    struct areg_client *client;
+    struct areg_tag tag;
+    enum exit_code code;
+    change->edit.account.name = call->words[0];
+    if (fields->error)
+        return call_fail_error(call, fields->error, "%s", fields->why);
+    if (!user_place_open(call, change->place, &client, &code))
+        return code;
+    enum areg_error error = areg_update(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), NULL, apply, change, &tag);
+    if (!error && !fields->error && change->is_first)
+        error = check_own_pool(client, tag, fields);
+    if (error == AREG_EMAYBE)
+        code = call_fail_error(call, error, "%s. To see the result, run: areg-gateway user list", areg_detail(client));
+    else if (error)
+        code = call_fail_error(call, error, "cannot change the users: %s", areg_detail(client));
+    else
+        code = fields->error ? call_fail_error(call, fields->error, "%s", fields->why) : EXIT_CODE_OK;
+    areg_close(client);
+    if (!code)
+        print_change(call, &change->edit);
+    return code;
 }
 
 static enum exit_code run_add(struct call *call)
 {
-    EDIT edit = {.path = default_path()};
-    struct flag_texts read = {0};
-    struct flag_texts append = {0};
-    struct flag_texts write = {0};
-    bool creates = false;
+    struct change change = {.place = default_place(), .edit.kind = USER_ADD};
+    struct account *account = &change.edit.account;
+    struct given_rights given = {0};
+    bool takes_variables = false;
     const struct flag flags[] = {
-        USERS_FLAG(&edit.path),
-        {"create-buckets", 0, FLAG_SWITCH, &creates, NULL, "may create buckets, and use and delete them", 0, 0},
-        {"read", 0, FLAG_TEXTS, &read, "PATTERNS", "may list and read these buckets: 'photos,logs-*'", 0, 0},
-        {"append", 0, FLAG_TEXTS, &append, "PATTERNS",
-         "may list, read and create objects, but not replace or delete them", 0, 0},
-        {"write", 0, FLAG_TEXTS, &write, "PATTERNS", "may list, read, write and delete objects in these buckets", 0, 0},
-        {0}};
+        RIGHTS_FLAGS(given, *account), KEYS_FLAG(&takes_variables), USER_PLACE_FLAGS(&change.place), {0}};
     enum exit_code code;
-    if (!call_parse(call, flags, &code) || (code = edit_begin(call, &edit)))
+    if (!call_parse(call, flags, &code))
         return code;
-    const char *name = call->words[0];
-    if (users_find(&edit.users, name))
-        return call_fail(call, EXIT_CODE_CONFLICT, "the user %s exists; delete it first, or edit %s", name, edit.path);
-    const char *problem = users_set(&edit.users, "user", name);
-    problem = problem ? problem : set_patterns(&edit.users, "read", &read);
-    problem = problem ? problem : set_patterns(&edit.users, "append", &append);
-    problem = problem ? problem : set_patterns(&edit.users, "write", &write);
-    problem = problem || !creates ? problem : users_set(&edit.users, "create_buckets", "yes");
-    if (problem)
-        return call_fail_usage(call, "%s", problem);
-    struct user *user = users_find(&edit.users, name);
-    if (!text_is(name, USER_ANONYMOUS) &&
-        !(generate_key(user->access_key, ACCESS_KEY_BYTES) && generate_key(user->secret_key, SECRET_KEY_BYTES)))
-        return call_fail(call, EXIT_CODE_ERROR, "the system gives no random numbers; nothing was changed");
-    if ((code = edit_commit(call, &edit)))
+    take_rights(&change.fields, &given, account);
+    make_key(&change.fields, takes_variables, &change.edit.key);
+    code = commit(call, &change);
+    if (!code && !account->is_admin && !account->creates_buckets && account->right_count == 0 && !account->read[0] &&
+        !account->append[0] && !account->write[0])
+        call_say(call, "%s has no rights yet; see areg-gateway user set --help", account->name);
+    return code;
+}
+
+static enum exit_code run_set(struct call *call)
+{
+    struct change change = {.place = default_place(), .edit.kind = USER_SET};
+    struct given_rights given = {0};
+    const struct flag flags[] = {RIGHTS_FLAGS(given, change.edit.account), USER_PLACE_FLAGS(&change.place), {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
         return code;
-    if (!creates && !user->read[0] && !user->append[0] && !user->write[0])
-        call_say(call, "without --create-buckets, --read, --append or --write, %s can use only buckets that it owns",
-                 name);
-    if (call->flags.json) {
-        struct json_writer json = json_begin_document(stdout);
-        json_string(&json, "name", name);
-        json_string(&json, "access_key", user->access_key);
-        json_string(&json, "secret_key", user->secret_key);
-        json_end_document(&json);
-    } else if (user->access_key[0]) {
-        printf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", user->access_key, user->secret_key);
-    }
-    return EXIT_CODE_OK;
+    take_rights(&change.fields, &given, &change.edit.account);
+    return commit(call, &change);
+}
+
+static enum exit_code run_rotate(struct call *call)
+{
+    struct change change = {.place = default_place(), .edit.kind = USER_ROTATE};
+    bool takes_variables = false;
+    enum exit_code code;
+    if (!call_parse(call, (struct flag[]){KEYS_FLAG(&takes_variables), USER_PLACE_FLAGS(&change.place), {0}}, &code))
+        return code;
+    make_key(&change.fields, takes_variables, &change.edit.key);
+    return commit(call, &change);
+}
+
+static enum exit_code run_revoke(struct call *call)
+{
+    struct change change = {.place = default_place(), .edit.kind = USER_REVOKE};
+    enum exit_code code;
+    if (!call_parse(call, (struct flag[]){USER_PLACE_FLAGS(&change.place), {0}}, &code))
+        return code;
+    change.edit.access_key = call->words[1];
+    return commit(call, &change);
 }
 
 static enum exit_code run_del(struct call *call)
 {
-    EDIT edit = {.path = default_path()};
+    struct change change = {.place = default_place(), .edit.kind = USER_DELETE};
     enum exit_code code;
-    if (!call_parse(call, (struct flag[]){USERS_FLAG(&edit.path), {0}}, &code) || (code = edit_begin(call, &edit)))
-        return code;
-    struct user *user = users_find(&edit.users, call->words[0]);
-    if (!user)
-        return call_fail(call, EXIT_CODE_NOT_FOUND, "%s has no user %s", shown_path(edit.path), call->words[0]);
-    memmove(user, user + 1, (--edit.users.count - (size_t)(user - edit.users.at)) * sizeof *user);
-    code = edit_commit(call, &edit);
-    if (!code && call->flags.json) {
-        struct json_writer json = json_begin_document(stdout);
-        json_string(&json, "name", call->words[0]);
-        json_end_document(&json);
-    }
-    return code;
+    return call_parse(call, (struct flag[]){USER_PLACE_FLAGS(&change.place), {0}}, &code) ? commit(call, &change)
+                                                                                          : code;
 }
 
-static void print_json(const struct users *users)
+/* ---------------------------------------------------------------- listing */
+
+struct row {
+    char name[USER_NAME_BYTES_MAX + 1];
+    char access_keys[USER_KEY_COUNT_MAX * (ACCESS_KEY_BYTES_MAX + 1)];
+    char rights[RIGHTS_TEXT_BYTES + sizeof "..."];
+};
+
+/* As the flags that would set them. */
+static void describe_rights(const struct account *account, char *text)
 {
-    struct json_writer json = json_begin_document(stdout);
-    json_begin_array(&json, "users");
-    for (size_t i = 0; i < users->count; i++) {
-        const struct user *user = &users->at[i];
-        json_begin_object(&json, NULL);
-        json_string(&json, "name", user->name);
-        json_bool(&json, "create_buckets", user->creates_buckets);
-        json_string(&json, "access_key", user->access_key);
-        json_string(&json, "read", user->read);
-        json_string(&json, "write", user->write);
-        json_string(&json, "append", user->append);
-        json_end_object(&json);
+    const struct field patterns[] = {{"read", account->read}, {"append", account->append}, {"write", account->write}};
+    text_append(text, RIGHTS_TEXT_BYTES, "%s%s", account->is_admin ? "--admin " : "",
+                account->creates_buckets ? "--create-buckets " : "");
+    for (const struct key_right *right = account->rights; right < account->rights + account->right_count; right++) {
+        char prefix[KEY_TEXT_BYTES];
+        text_append(text, RIGHTS_TEXT_BYTES, "--%s-%s '%s%s%s' ", right->may_write ? "write" : "read",
+                    right->pool[0] ? "pool" : "prefix", right->pool, right->pool[0] && right->prefix.bytes ? ":" : "",
+                    key_print(right->prefix, prefix));
     }
-    json_end_array(&json);
-    json_end_document(&json);
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (patterns[i].value[0])
+            text_append(text, RIGHTS_TEXT_BYTES, "--%s '%s' ", patterns[i].name, patterns[i].value);
+    const size_t bytes = strlen(text);
+    if (bytes + 1 == RIGHTS_TEXT_BYTES)
+        memcpy(text + bytes, "...", sizeof "...");
+    else if (bytes > 0)
+        text[bytes - 1] = 0;
 }
 
-static void print_table(const struct users *users)
+static const struct row *fill_row(const struct account *account, struct row *row)
 {
-    struct row {
-        struct user user;
-        char creates[4];
-    };
-    struct column columns[] = {{"USER", -1, offsetof(struct row, user.name)},
-                               {"ACCESS KEY", -1, offsetof(struct row, user.access_key)},
-                               {"CREATES BUCKETS", -1, offsetof(struct row, creates)},
-                               {"READ", -1, offsetof(struct row, user.read)},
-                               {"WRITE", -1, offsetof(struct row, user.write)},
-                               {"APPEND", -1, offsetof(struct row, user.append)},
+    *row = (struct row){0};
+    snprintf(row->name, sizeof row->name, "%s", account->name);
+    for (unsigned i = 0; i < account->key_count; i++)
+        text_append(row->access_keys, sizeof row->access_keys, "%s%s", i ? " " : "", account->keys[i].access_key);
+    describe_rights(account, row->rights);
+    return row;
+}
+
+static void print_table(const struct user_table *table)
+{
+    struct row row;
+    struct column columns[] = {{"USER", -1, offsetof(struct row, name)},
+                               {"ACCESS KEYS", -1, offsetof(struct row, access_keys)},
+                               {"RIGHTS", -1, offsetof(struct row, rights)},
                                {0}};
     table_fit(columns, NULL);
-    for (size_t i = 0; i < users->count; i++)
-        table_fit(columns, &(struct row){users->at[i], ""});
+    for (size_t i = 0; i < table->count; i++)
+        table_fit(columns, fill_row(&table->accounts[i], &row));
     table_print(columns, NULL, stdout);
-    for (size_t i = 0; i < users->count; i++) {
-        struct row row = {.user = users->at[i]};
-        snprintf(row.creates, sizeof row.creates, "%s", row.user.creates_buckets ? "yes" : "no");
-        table_print(columns, &row, stdout);
-    }
+    for (size_t i = 0; i < table->count; i++)
+        table_print(columns, fill_row(&table->accounts[i], &row), stdout);
 }
 
 static enum exit_code run_list(struct call *call)
 {
-    EDIT edit = {.path = default_path()};
+    struct user_place place = default_place();
+    struct areg_client *client;
+    struct user_table *table;
     enum exit_code code;
-    if (!call_parse(call, (struct flag[]){USERS_FLAG(&edit.path), {0}}, &code))
+    char why[WHY_TEXT_BYTES];
+    if (!call_parse(call, (struct flag[]){USER_PLACE_FLAGS(&place), {0}}, &code) ||
+        !user_place_open(call, place, &client, &code))
         return code;
-    code = edit_read(call, &edit);
-    if (!code)
-        (call->flags.json ? print_json : print_table)(&edit.users);
-    return code;
+    const enum areg_error error = user_table_read(client, NULL, &table, why);
+    areg_close(client);
+    if (error)
+        return call_fail_error(call, error, "%s", why);
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        user_table_print(&json, table);
+        json_end_document(&json);
+    } else {
+        print_table(table);
+    }
+    user_table_unref(table);
+    return EXIT_CODE_OK;
 }
 
 static const struct command steps[] = {
-    {"add", "add [FLAG...] NAME", "add a user, and print its keys",
-     "Add a user with new keys, and print them. The file is created if it is missing.\n"
-     "The user \"anonymous\" has no keys: it stands for all requests without a signature.",
-     "  areg-s3 user add alice --create-buckets\n  areg-s3 user add web --read 'photos,logs-*'\n", 1, 1,
-     .timeout_ms = LOCK_MS, .run = run_add},
+    {"add", "add [FLAG...] NAME", "add a user, and print its key",
+     "Add a user, and print its token for the API and its keys for S3. They are shown only this once.\n"
+     "The flags for keys and buckets can be repeated.",
+     "  areg-gateway user add root --admin\n  areg-gateway user add shop --write-prefix shop/ --read-pool catalog\n", 1,
+     1, .run = run_add},
+    {"set", "set [FLAG...] NAME", "replace the rights of a user",
+     "Replace all rights of a user with those of the flags. Its keys stay.",
+     "  areg-gateway user set shop --write-prefix shop/ --read 'photos'\n", 1, 1, .run = run_set},
+    {"rotate", "rotate [FLAG...] NAME", "give a user a second key",
+     "Add a second key, and print it. Revoke the first one once nothing uses it.", "  areg-gateway user rotate shop\n",
+     1, 1, .run = run_rotate},
+    {"revoke", "revoke [FLAG...] NAME ACCESS_KEY", "revoke one key of a user",
+     "Revoke the key with this access key, and its token. All gateways refuse them within a second.",
+     "  areg-gateway user revoke shop Q3JZ8WKD0PMV5XTB7HNC\n", 2, 2, .run = run_revoke},
     {"del", "del [FLAG...] NAME", "delete a user",
-     "Delete a user. Its buckets stay, and belong to the next user of this name.", "  areg-s3 user del web\n", 1, 1,
-     .timeout_ms = LOCK_MS, .run = run_del},
-    {"list", "list [FLAG...]", "list the users", "Print the access key and the permissions of each user.",
-     "  areg-s3 user list\n", 0, 0, .run = run_list},
+     "Delete a user with its keys. Its data stays, and its buckets belong to the next user of this name.",
+     "  areg-gateway user del shop\n", 1, 1, .run = run_del},
+    {"list", "list [FLAG...]", "list the users", "Print the access keys and the rights of each user.",
+     "  areg-gateway user list\n", 0, 0, .run = run_list},
 };
 
 static enum exit_code run_user(struct call *call)
 {
-    static const struct command *const commands[] = {&steps[0], &steps[1], &steps[2], NULL};
+    static const struct command *const commands[] = {&steps[0], &steps[1], &steps[2], &steps[3],
+                                                     &steps[4], &steps[5], NULL};
     static const struct program group = {
-        .name = "areg-s3 user",
-        .help_begin = "usage: areg-s3 user COMMAND [FLAG...] [NAME]\n\n"
-                      "Edit the file of users. Each gateway needs a copy of it.\n\ncommands:\n",
-        .help_end = "\nFor the flags of a command: areg-s3 user COMMAND --help. For exit codes: areg-s3 --help.\n\n"
-                    "examples:\n"
-                    "  areg-s3 user add alice --create-buckets\n",
+        .name = "areg-gateway user",
+        .help_begin = "usage: areg-gateway user COMMAND [FLAG...] [NAME]\n\n"
+                      "Manage the users in the cluster. Each command needs their key: --users-key FILE, or\n"
+                      "AREG_GATEWAY_USERS_KEY=FILE.\n\ncommands:\n",
+        .help_end = "\nFor the flags of a command: areg-gateway user COMMAND --help. For exit codes: areg-gateway "
+                    "--help.\n\nexamples:\n"
+                    "  areg-gateway user add root --admin --users-key users.secret\n",
         .commands = commands,
     };
     struct program local = *call->program;
-    local.has_cluster_flags = local.has_pool_flag = false;
-    local.timeout_help = "wait at most TIME for another command that changes the file";
+    struct call inner = *call;
+    local.has_pool_flag = false;
     local.verbose_help = "has no effect here";
-    return call_run_group(&(struct call){.program = &local, .argc = call->argc, .argv = call->argv}, &group);
+    inner.program = &local;
+    return call_run_group(&inner, &group);
 }
 
 const struct command command_user = {
     .name = "user",
-    .summary = "add, delete and list the users of a gateway",
+    .summary = "manage the users in the cluster",
     .run = run_user,
 };

@@ -10,30 +10,44 @@
 #include "gateway/handles.h"
 #include "gateway/metrics.h"
 #include "gateway/s3/expirer.h"
-#include "gateway/users.h"
+#include "gateway/users/store.h"
 #include "net/daemon/log.h"
 
 #include <stdatomic.h>
 
 struct gateway {
     const char *domain;   /* NULL: buckets are only in paths */
-    const char *endpoint; /* its URL */
+    const char *endpoint; /* the URL of S3 */
     unsigned idle_s;
+    uint32_t timeout_ms; /* of the handles */
+    bool has_tls;
+    bool has_api;
     bool is_encrypted; /* it has value keys */
     struct log log;
     pthread_mutex_t users_lock;
-    struct users users;
+    struct users users; /* of the file */
+    struct user_store user_store;
     struct admission admission;
     struct handles handles;
     struct expirer expirer;
-    struct s3_metrics metrics;
+    struct metrics metrics;
     _Atomic uint64_t next_request_id; /* begins at random */
     atomic_uint request_count;        /* under way */
+    atomic_uint waiter_count;         /* streams and long polls of the API */
     atomic_bool is_cluster_up;
     atomic_bool is_stopping;
     _Atomic uint64_t spool_warning_ns;
     _Atomic uint64_t loss_warning_ns;
 };
+
+/** Such a name belongs to the file, and a user of the cluster cannot take it. */
+static inline bool gateway_has_file_user(struct gateway *gateway, const char *name)
+{
+    pthread_mutex_lock(&gateway->users_lock);
+    const bool is_found = users_find(&gateway->users, name) != NULL;
+    pthread_mutex_unlock(&gateway->users_lock);
+    return is_found;
+}
 
 /** For a warning that every request might give: true at most once a minute. */
 static inline bool gateway_may_warn(_Atomic uint64_t *next_ns)

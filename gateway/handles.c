@@ -149,6 +149,24 @@ void handles_close(struct handles *handles, struct areg_client *client, struct l
     handles_give(handles, client, loan);
 }
 
+struct areg_client *handles_clone(struct handles *handles, unsigned hub_index)
+{
+    struct areg_client *client;
+    pthread_mutex_lock(&handles->lock);
+    if (!handles->model || areg_clone_on_hub(&client, handles->model, hub_index) != AREG_OK)
+        client = NULL;
+    pthread_mutex_unlock(&handles->lock);
+    return client;
+}
+
+uint64_t handles_generation(struct handles *handles)
+{
+    pthread_mutex_lock(&handles->lock);
+    const uint64_t generation = handles->generation;
+    pthread_mutex_unlock(&handles->lock);
+    return generation;
+}
+
 unsigned handles_hub_count(struct handles *handles)
 {
     unsigned count = 1;

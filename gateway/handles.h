@@ -52,6 +52,9 @@ bool handles_enlarge(struct handles *handles, struct loan *loan);
 /* Both end the loan, and allow NULL. */
 void handles_give(struct handles *handles, struct areg_client *client, struct loan loan);
 void handles_close(struct handles *handles, struct areg_client *client, struct loan loan);
+/** A handle that its caller keeps and closes. It is outdated when handles_generation() has changed. NULL: no memory. */
+struct areg_client *handles_clone(struct handles *handles, unsigned hub_index);
+uint64_t handles_generation(struct handles *handles);
 /** The hubs that have handles now. */
 unsigned handles_hub_count(struct handles *handles);
 void handles_fini(struct handles *handles);

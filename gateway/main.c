@@ -3,7 +3,7 @@
  */
 #include "gateway/commands.h"
 
-static const struct command *const commands[] = {&command_serve, &command_user, NULL};
+static const struct command *const commands[] = {&command_serve_s3, &command_file_user, NULL};
 static const char *const unsupported_commands[] = {NULL};
 
 static const struct program program = {

@@ -4,7 +4,7 @@
 #include "gateway/gateway.h"
 #include "net/daemon/exposition.h"
 
-void s3_metrics_count(struct s3_metrics *metrics, const char *operation, unsigned status, uint64_t begin_ns)
+void metrics_count(struct request_metrics *metrics, const char *operation, unsigned status, uint64_t begin_ns)
 {
     pthread_mutex_lock(&metrics->lock);
     struct operation_metrics *row = metrics->operations;
@@ -20,22 +20,46 @@ void s3_metrics_count(struct s3_metrics *metrics, const char *operation, unsigne
     pthread_mutex_unlock(&metrics->lock);
 }
 
-static void print_requests(FILE *to, struct s3_metrics *metrics)
+/* The names of the two families of requests. */
+struct families {
+    const char *total;
+    const char *seconds;
+};
+
+static void print_requests(FILE *to, struct request_metrics *metrics, struct families names)
 {
     pthread_mutex_lock(&metrics->lock);
-    exposition_family(to, "areg_s3_requests_total", FAMILY_COUNTER, "Requests; the status 499 is a lost connection.");
+    exposition_family(to, names.total, FAMILY_COUNTER, "Requests; the status 499 is a lost connection.");
     for (const struct operation_metrics *row = metrics->operations; row->name; row++) {
         for (const struct status_count *at = row->statuses; at->status; at++) {
             char status[16];
             snprintf(status, sizeof status, "%u", at->status);
-            exposition_sample(to, "areg_s3_requests_total", LABELS({"operation", row->name}, {"status", status}),
-                              (double)at->count);
+            exposition_sample(to, names.total, LABELS({"operation", row->name}, {"status", status}), (double)at->count);
         }
     }
-    exposition_family(to, "areg_s3_request_seconds", FAMILY_HISTOGRAM, "Time until the last byte of the reply.");
+    exposition_family(to, names.seconds, FAMILY_HISTOGRAM, "Time until the last byte of the reply.");
     for (const struct operation_metrics *row = metrics->operations; row->name; row++)
-        exposition_latency(to, "areg_s3_request_seconds", (struct label){"operation", row->name}, &row->latency);
+        exposition_latency(to, names.seconds, (struct label){"operation", row->name}, &row->latency);
     pthread_mutex_unlock(&metrics->lock);
+}
+
+static bool knows_users(struct gateway *gateway)
+{
+    struct user_view view = {0};
+    if (!gateway->user_store.place.key_path)
+        return true;
+    user_store_view(&gateway->user_store, &view);
+    user_table_unref(view.table);
+    return user_view_judge(&view, true, 0) != VERDICT_UNKNOWN;
+}
+
+static void print_api(FILE *to, struct gateway *gateway)
+{
+    exposition_family(to, "areg_api_waiters", FAMILY_GAUGE, "Open streams, and requests with a wait.");
+    exposition_sample(to, "areg_api_waiters", NULL, gateway->waiter_count);
+    exposition_family(to, "areg_api_users_up", FAMILY_GAUGE, "1 if the gateway can read the users.");
+    exposition_sample(to, "areg_api_users_up", NULL, knows_users(gateway));
+    print_requests(to, &gateway->metrics.api, (struct families){"areg_api_requests_total", "areg_api_request_seconds"});
 }
 
 static void print_page(FILE *to, struct gateway *gateway)
@@ -65,27 +89,31 @@ static void print_page(FILE *to, struct gateway *gateway)
                           rows[i].help);
         exposition_sample(to, rows[i].name, NULL, (double)rows[i].value);
     }
-    print_requests(to, &gateway->metrics);
+    print_requests(to, &gateway->metrics.s3, (struct families){"areg_s3_requests_total", "areg_s3_request_seconds"});
+    if (gateway->has_api)
+        print_api(to, gateway);
     process_series_print(to, &gateway->metrics.process);
     fputc(0, to);
 }
 
-struct http_answer s3_metrics_health(const struct gateway *gateway)
+struct http_answer metrics_health(struct gateway *gateway)
 {
     if (gateway->is_stopping)
         return (struct http_answer){HTTP_UNAVAILABLE, NULL, "the gateway is stopping\n"};
+    if (!knows_users(gateway))
+        return (struct http_answer){HTTP_UNAVAILABLE, NULL, "cannot read the users; see the log\n"};
     return gateway->is_cluster_up ? (struct http_answer){HTTP_OK, NULL, "ok\n"}
                                   : (struct http_answer){HTTP_UNAVAILABLE, NULL, "cannot read the pool; see the log\n"};
 }
 
-struct http_answer s3_metrics_answer(const char *path, void *arg)
+struct http_answer metrics_answer(const char *path, void *arg)
 {
     struct gateway *gateway = arg;
     struct draft *page = &gateway->metrics.page;
     if (text_is(path, "/healthz"))
         return (struct http_answer){HTTP_OK, NULL, "ok\n"};
     if (text_is(path, "/readyz"))
-        return s3_metrics_health(gateway);
+        return metrics_health(gateway);
     if (!text_is(path, "/metrics"))
         return (struct http_answer){HTTP_NOT_FOUND, NULL, "the pages are /metrics, /healthz and /readyz\n"};
     if (draft_open(page))

@@ -12,8 +12,9 @@
 #include <pthread.h>
 
 enum { METERED_OPERATIONS_MAX = 80, METERED_STATUSES_MAX = 24 };
+enum { STATUS_LOST = 499 };
 
-struct s3_metrics {
+struct request_metrics {
     pthread_mutex_t lock;
     struct operation_metrics {
         const char *name; /* NULL: the end */
@@ -23,6 +24,11 @@ struct s3_metrics {
             uint64_t count;
         } statuses[METERED_STATUSES_MAX];
     } operations[METERED_OPERATIONS_MAX];
+};
+
+struct metrics {
+    struct request_metrics s3;
+    struct request_metrics api;
     _Atomic uint64_t received_bytes;
     _Atomic uint64_t sent_bytes;
     _Atomic uint64_t spool_count;
@@ -37,9 +43,9 @@ struct s3_metrics {
 struct gateway;
 
 /** `operation` is static. */
-void s3_metrics_count(struct s3_metrics *metrics, const char *operation, unsigned status, uint64_t begin_ns);
-struct http_answer s3_metrics_health(const struct gateway *gateway);
+void metrics_count(struct request_metrics *metrics, const char *operation, unsigned status, uint64_t begin_ns);
+struct http_answer metrics_health(struct gateway *gateway);
 /** For struct http_handler; `arg` is the gateway. */
-struct http_answer s3_metrics_answer(const char *path, void *arg);
+struct http_answer metrics_answer(const char *path, void *arg);
 
 #endif

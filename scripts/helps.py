@@ -5,7 +5,7 @@ import re
 import subprocess
 from collections.abc import Iterator
 
-PROGRAMS = ("areg", "areg-reconfig", "aregd", "areg-s3", "areg-lab")
+PROGRAMS = ("areg", "areg-reconfig", "aregd", "areg-gateway", "areg-s3", "areg-lab")
 
 
 def output(folder: pathlib.Path, program: str, *words: str) -> str:

@@ -11,7 +11,7 @@ ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", "~
 
 
 def section(words: tuple[str, ...]) -> int:
-    return 8 if words[0] in ("aregd", "areg-s3") else 1
+    return 8 if words[0] in ("aregd", "areg-gateway", "areg-s3") else 1
 
 
 def file_name(command: helps.Command) -> str:

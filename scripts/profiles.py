@@ -30,8 +30,8 @@ PROFILES = BUILD / "profiles"
 MUTANT_SOURCE = BUILD / "mutant.c"
 CCACHE_ENVIRONMENT = {"CCACHE_DEPEND": "1", "CCACHE_BASEDIR": str(ROOT)}  # as in scripts/build.sh
 # What tests in Python or the shell run, or preload.
-PROGRAMS = ["areg", "aregd", "areg-lab", "areg-reconfig", "areg-s3", "areg-s3-planted", "dying_client", "lazy_lab",
-            "date_layer", "disk_layer", "flush_layer", "power_layer"]
+PROGRAMS = ["areg", "aregd", "areg-lab", "areg-reconfig", "areg-gateway", "areg-s3", "areg-s3-planted",
+            "dying_client", "lazy_lab", "date_layer", "disk_layer", "flush_layer", "power_layer"]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -3,6 +3,7 @@ add_subdirectory(bench)
 
 # The S3 gateway with its planted bugs, for tests/cluster.
 file(GLOB_RECURSE s3_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/gateway/*.c)
+list(FILTER s3_sources EXCLUDE REGEX "gateway_main[.]c$|/gateway/api/")
 add_executable(areg-s3-planted programs/s3_plant.c ${s3_sources})
 target_compile_definitions(areg-s3-planted PRIVATE AREG_S3_PLANTED)
 target_link_libraries(areg-s3-planted PRIVATE areg_gateway)

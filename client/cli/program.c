@@ -406,10 +406,12 @@ static enum exit_code open_choice(const struct call *call, const struct cluster_
     char detail[512];
     const struct areg_options options = {
         .timeout_ms = call->flags.timeout_ms > 0 ? (uint32_t)call->flags.timeout_ms : choice->timeout_ms,
+        .inflight_max = call->flags.inflight_max,
         .detail = detail,
         .detail_bytes = sizeof detail,
     };
-    enum areg_error error = areg_open_with_keys(client, choice->where, &options, &choice->keys);
+    const struct areg_keys keys = {choice->keys.secret, call->flags.values ? call->flags.values : choice->keys.values};
+    enum areg_error error = areg_open_with_keys(client, choice->where, &options, &keys);
     const char *pool = call->program->has_pool_flag ? choice->pool : "";
     if (!error && pool && (error = areg_use_pool(*client, pool)) != AREG_OK) {
         snprintf(detail, sizeof detail, "%s", areg_detail(*client));

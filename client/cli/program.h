@@ -60,6 +60,9 @@ struct common_flags {
     uint64_t timeout_ms;
     bool is_timeout_given; /* else `timeout_ms` is the command's default */
     uint64_t hub_count;    /* only commands with HUBS_FLAG() set it */
+    /* A command may set these two before call_open(). */
+    const char *values;    /* a file of value keys, in place of that of the settings */
+    uint32_t inflight_max; /* 0: the library's default */
     bool json;
     bool quiet;
     bool verbose;

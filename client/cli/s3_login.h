@@ -21,7 +21,7 @@ struct s3_keys {
 };
 
 /**
- * Create the file of users (gateway/users.h) with the user `name`, who gets new keys, and may create and write all
+ * Create the file of users (gateway/users/file.h) with the user `name`, who gets new keys, and may create and write all
  * buckets. Errors are those of secret_file_create().
  */
 enum areg_error s3_create_users(const char *path, const char *name, struct s3_keys *keys,

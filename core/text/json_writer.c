@@ -294,10 +294,15 @@ void json_string(struct json_writer *json, const char *name, const char *text)
 void json_bytes(struct json_writer *json, const char *name, const void *data, size_t bytes)
 {
     CHECK(name && is_in_object(json));
-    if (utf8_is_valid(data, bytes)) {
+    if (utf8_is_valid(data, bytes))
         json_substring(json, name, data, bytes);
-        return;
-    }
+    else
+        json_base64(json, name, data, bytes);
+}
+
+void json_base64(struct json_writer *json, const char *name, const void *data, size_t bytes)
+{
+    CHECK(name && is_in_object(json));
     separate(json);
     put_name(json, name, "_base64\":\"");
     put_base64(json, data, bytes);

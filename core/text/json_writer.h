@@ -67,6 +67,8 @@ void json_string(struct json_writer *json, const char *name, const char *text);
 void json_substring(struct json_writer *json, const char *name, const void *text, size_t bytes);
 /** Bytes of any content: "name":"text", or "name_base64":"..." if they are not UTF-8. */
 void json_bytes(struct json_writer *json, const char *name, const void *data, size_t bytes);
+/** Always the second form. */
+void json_base64(struct json_writer *json, const char *name, const void *data, size_t bytes);
 /** json_bytes() for a text that ends with a NUL, such as a path or a message. */
 void json_text(struct json_writer *json, const char *name, const char *text);
 /** A value that is JSON already, such as a host's status. NULL becomes null. */

@@ -1,11 +1,13 @@
 #include "gateway/s3/access.h"
 
+#include "core/base/minmax.h"
 #include "core/register/key.h"
 #include "gateway/s3/bucket.h"
 #include "gateway/s3/operations/operations.h"
 
 /* A body or a copy can take days, so the rights of a request that is older than this are checked again. */
 #define RIGHTS_NS_MAX (SECOND / 10)
+#define USERS_WAIT_NS (5 * SECOND)
 
 static const struct right {
     enum access access; /* that a user needs */
@@ -26,7 +28,7 @@ static const struct right {
 /* ---------------------------------------------------------------- users */
 
 /* With NULL, the user "anonymous". False: there is none, and `*user` is empty. */
-static bool find_user(struct gateway *gateway, const char *access_key, struct user *user)
+static bool find_in_file(struct gateway *gateway, const char *access_key, struct user *user)
 {
     pthread_mutex_lock(&gateway->users_lock);
     const struct user *found =
@@ -36,18 +38,45 @@ static bool find_user(struct gateway *gateway, const char *access_key, struct us
     return found != NULL;
 }
 
+static enum s3_error find_in_cluster(struct request *request, struct user *user)
+{
+    struct user_store *store = &request->gateway->user_store;
+    const uint64_t deadline_ns = clock_now_ns() + USERS_WAIT_NS;
+    struct user_view view = {0};
+    const struct user_key *key;
+    enum user_verdict verdict;
+    do {
+        user_store_view(store, &view);
+        key = user_table_find_access_key(view.table, request->signature.access_key);
+        verdict = user_view_judge(&view, key != NULL, request->begin_ns);
+    } while (verdict == VERDICT_WAIT && user_store_await(store, &view, deadline_ns));
+    const bool is_found = verdict == VERDICT_YES && key && !gateway_has_file_user(request->gateway, key->account->name);
+    if (is_found)
+        user_of_key(key, user);
+    user_table_unref(view.table);
+    if (verdict != VERDICT_YES && verdict != VERDICT_NO)
+        return request_fail(request, S3_UNAVAILABLE, USERS_UNKNOWN_TEXT);
+    return is_found ? S3_OK : S3_UNKNOWN_KEY;
+}
+
+/* The user of the request's signature, or without one the user "anonymous". Without a user, `*user` is empty. */
+static enum s3_error find_user(struct request *request, struct user *user)
+{
+    const struct signature *signature = &request->signature;
+    if (find_in_file(request->gateway, signature->version ? signature->access_key : NULL, user) || !signature->version)
+        return S3_OK;
+    return request->gateway->user_store.place.key_path ? find_in_cluster(request, user) : S3_UNKNOWN_KEY;
+}
+
 enum s3_error access_authenticate(struct request *request, const struct form *form)
 {
     struct signature *signature = &request->signature;
     const char *secret_key = request->user.secret_key;
     enum s3_error error = form ? signature_parse_form(signature, form)
                                : signature_parse(signature, &request->head, (int64_t)(clock_wall_ns() / SECOND));
-    if (error)
+    error = error ? error : find_user(request, &request->user);
+    if (error || !signature->version)
         return error;
-    const bool is_known =
-        find_user(request->gateway, signature->version ? signature->access_key : NULL, &request->user);
-    if (!signature->version || !is_known)
-        return signature->version ? S3_UNKNOWN_KEY : S3_OK;
     error = form ? signature_verify_form(signature, form, secret_key)
                  : signature_verify(signature, &request->head, secret_key);
     if (!error)
@@ -126,19 +155,39 @@ enum s3_error access_authorize(struct request *request)
     return error && !request->only_appends ? error : check_acl(request);
 }
 
+/* The request's user as it is now, if its key is still the same. */
+static enum s3_error find_user_again(struct request *request, struct user *user)
+{
+    const enum s3_error error = find_user(request, user);
+    return error || text_is(user->secret_key, request->user.secret_key) ? error : S3_UNKNOWN_KEY;
+}
+
+enum s3_error access_check_transfer(struct request *request)
+{
+    const struct bucket *bucket = &request->bucket;
+    struct user user;
+    if (!request->user.is_in_cluster ||
+        clock_now_ns() < u64_max(request->begin_ns, request->checked_ns) + RIGHTS_NS_MAX)
+        return S3_OK;
+    request->checked_ns = clock_now_ns();
+    const enum s3_error error = find_user_again(request, &user);
+    if (error || user_access(&user, bucket->name, bucket->owner) != ACCESS_NONE)
+        return error;
+    return user_access(&request->user, bucket->name, bucket->owner) == ACCESS_NONE ? S3_OK : S3_DENIED;
+}
+
 enum s3_error access_confirm(struct request *request)
 {
-    const struct signature *signature = &request->signature;
     struct user user;
     if (clock_now_ns() < request->begin_ns + RIGHTS_NS_MAX)
         return S3_OK;
-    find_user(request->gateway, signature->version ? signature->access_key : NULL, &user);
-    if (!text_is(user.secret_key, request->user.secret_key))
-        return S3_UNKNOWN_KEY;
+    enum s3_error error = find_user_again(request, &user);
+    if (error)
+        return error;
     request->user = user;
     if (request->operation->action == ACTION_NONE)
         return S3_OK;
-    const enum s3_error error = bucket_confirm(request, &request->bucket);
+    error = bucket_confirm(request, &request->bucket);
     return error ? error : access_authorize(request);
 }
 
@@ -148,7 +197,7 @@ const char *access_find_opening(struct request *request)
     struct user anonymous;
     if (acl_of_bucket(bucket) != ACL_PRIVATE)
         return "by its ACL; to close it, use: aws s3api put-bucket-acl --acl private, or s3cmd setacl --acl-private";
-    if (find_user(request->gateway, NULL, &anonymous) &&
+    if (find_in_file(request->gateway, NULL, &anonymous) &&
         user_access(&anonymous, bucket->name, bucket->owner) != ACCESS_NONE)
         return "by the user " USER_ANONYMOUS "; to close it, edit the gateway's file of users, and reload the gateway";
     return NULL;
@@ -203,7 +252,7 @@ enum acl acl_of_object(struct request *request, enum acl own)
     const char *key = request->head.key;
     const bool is_open = own != ACL_PRIVATE && acl_of_bucket(bucket) != ACL_PRIVATE;
     struct user anonymous;
-    find_user(request->gateway, NULL, &anonymous);
+    find_in_file(request->gateway, NULL, &anonymous);
     if (!is_open && !allows(&anonymous, bucket, (struct attempt){.action = ACTION_GET, .key = key}))
         return ACL_PRIVATE;
     return allows(&anonymous, bucket, (struct attempt){.action = ACTION_PUT, .key = key}) ? ACL_WRITE : ACL_READ;

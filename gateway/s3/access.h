@@ -24,6 +24,8 @@ enum s3_error access_check(const struct request *request, const struct bucket *b
 enum s3_error access_authorize(struct request *request);
 /** Before a write: if the request has been slow, read its user and its bucket again, and authorize it again. */
 enum s3_error access_confirm(struct request *request);
+/** While a body moves: end it if the cluster has revoked its key, or its user has lost the bucket. */
+enum s3_error access_check_transfer(struct request *request);
 /** What opens the request's bucket to strangers besides its policy, with the remedy; static. NULL: nothing. */
 const char *access_find_opening(struct request *request);
 /** Whether the request may use this upload. */

@@ -182,7 +182,7 @@ static enum s3_error run_once(struct request *request)
         error = attach(request);
         error = error ? error : request->operation->run(request);
     } else {
-        const struct http_answer answer = s3_metrics_health(request->gateway);
+        const struct http_answer answer = metrics_health(request->gateway);
         reply->status = answer.status;
         fputs(answer.body, reply->body.file);
     }

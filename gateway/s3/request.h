@@ -76,6 +76,7 @@ struct request {
     struct connection *connection;
     char id[17];
     uint64_t begin_ns;
+    uint64_t checked_ns; /* by access_check_transfer() */
     struct head head;
     const struct operation *operation; /* NULL: it is not known */
     struct signature signature;

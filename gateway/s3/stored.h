@@ -5,7 +5,7 @@
 #define GATEWAY_S3_STORED_H
 
 #include "gateway/s3/protocol/tags.h"
-#include "gateway/users.h"
+#include "gateway/users/file.h"
 
 /** The headers that an object keeps, besides those of its user's metadata. */
 #define STORED_HEADERS "cache-control content-disposition content-encoding content-language content-type expires"

@@ -1,5 +1,5 @@
 /* The file of users: what it refuses, whom each of its lines belongs to, and what its patterns allow. */
-#include "gateway/users.h"
+#include "gateway/users/file.h"
 
 #include "net/crypto/secret_file.h"
 #include "tests/fault/memory.h"

@@ -113,7 +113,8 @@ enum s3_error send_message(struct message message)
     const char *body = is_form ? form_of(&message) : message.body ? message.body : "";
     snprintf(target, sizeof target, "%s%s", message.target, strstr(message.target, "uploadId=") ? upload_id : "");
     snprintf(length, sizeof length, "%zu", strlen(body));
-    request = (struct request){&gateway, connection_create(&gateway.admission, -1), .begin_ns = around.now_ns};
+    request =
+        (struct request){&gateway, connection_create(&gateway.admission, CONNECTION_S3, -1), .begin_ns = around.now_ns};
     assert_int_equal(head_init(&request.head, target), S3_OK);
     request.head.method = message.method;
     add_header(&request, "content-length", length);

@@ -1,4 +1,4 @@
-#include "gateway/users.h"
+#include "gateway/users/file.h"
 
 #include "core/base/array.h"
 #include "gateway/s3/protocol/draft.h"
@@ -12,7 +12,14 @@
 #define LOWER "abcdefghijklmnopqrstuvwxyz0123456789.-"
 #define WORD LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
-enum { SECRET_KEY_BYTES_MIN = 16 };
+bool users_generate_key(char *key, size_t bytes)
+{
+    if (!secret_generate(key, bytes))
+        return false;
+    for (size_t i = 0; i < bytes; i++)
+        key[i] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"[(unsigned char)key[i] % 32];
+    return true;
+}
 
 struct user *users_find(const struct users *users, const char *name)
 {
@@ -41,7 +48,7 @@ static bool matches(const char *patterns, const char *bucket)
 
 enum access user_access(const struct user *user, const char *bucket, const char *owner)
 {
-    if (owner[0] && text_is(user->name, owner))
+    if (user->is_admin || (owner[0] && text_is(user->name, owner)))
         return ACCESS_OWNER;
     if (matches(user->write, bucket))
         return ACCESS_WRITE;

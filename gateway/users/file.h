@@ -1,8 +1,8 @@
 /*
  * The file of users, with their keys and permissions. It is protected like a key file.
  */
-#ifndef GATEWAY_USERS_H
-#define GATEWAY_USERS_H
+#ifndef GATEWAY_USERS_FILE_H
+#define GATEWAY_USERS_FILE_H
 
 #include "core/text/why.h"
 #include "gateway/s3/protocol/signature.h"
@@ -10,7 +10,9 @@
 #define USERS_PATH "/etc/areg/s3-users.conf"
 #define USER_ANONYMOUS "anonymous"
 
-enum { USER_NAME_BYTES_MAX = 32, PATTERNS_BYTES_MAX = 1024 };
+enum { USER_NAME_BYTES_MAX = 32, PATTERNS_BYTES_MAX = 1024, SECRET_KEY_BYTES_MIN = 16 };
+/* Of new keys. */
+enum { ACCESS_KEY_BYTES = 20, SECRET_KEY_BYTES = 40 };
 
 struct user {
     char name[USER_NAME_BYTES_MAX + 1];
@@ -20,6 +22,8 @@ struct user {
     char append[PATTERNS_BYTES_MAX + 1];
     char write[PATTERNS_BYTES_MAX + 1];
     bool creates_buckets;
+    bool is_in_cluster; /* and not in the file */
+    bool is_admin;      /* of all buckets; only in the cluster */
 };
 
 struct users {
@@ -39,6 +43,9 @@ enum areg_error users_write(const struct users *users, const char *path, char wh
 void users_fini(struct users *users);
 /** Apply a setting of the file: "user" begins one, and the others change the last. NULL, or what is wrong. */
 const char *users_set(struct users *users, const char *name, const char *value);
+
+/** Write so many random letters and digits, without a NUL. */
+bool users_generate_key(char *key, size_t bytes);
 
 /* NULL: there is none. */
 struct user *users_find(const struct users *users, const char *name);
