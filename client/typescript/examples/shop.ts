@@ -19,12 +19,12 @@ async function order(id: number): Promise<string> {
 }
 
 // Only the leader sends mail. It stops if it loses its lease.
-async function sendMail(count: number): Promise<void> {
+async function sendMail(): Promise<void> {
   const leader = await client.lease("shop/leader", hostname());
   console.log("leader");
   try {
-    for (let sent = 0; sent < count; sent++) {
-      const job = await client.queue("shop/mail").take({ wait: 5000, signal: leader.lost });
+    for (;;) {
+      const job = await client.queue("shop/mail").take({ wait: 0, signal: leader.lost });
       if (!job) break;
       console.log(`mail for ${job.value.toString()}`);
       await job.finish();
@@ -48,5 +48,5 @@ const watched = watchOrders(3);
 for (const id of [1, 2, 3, 4]) {
   console.log(`order ${id}: ${await order(id)}`);
 }
-await sendMail(3);
+await sendMail();
 console.log(`watched ${await watched} orders`);

@@ -1,7 +1,8 @@
 // The client, with the calls for values.
 
-import { ignoreNotFound, type AregError } from "./error.js";
+import { AregError, ignore } from "./error.js";
 import { Gateways, type Call, type CallOptions } from "./gateways.js";
+import { readBody } from "./http.js";
 import { Lease, type LeaseOptions } from "./lease.js";
 import { Log } from "./log.js";
 import { Queue } from "./queue.js";
@@ -18,6 +19,8 @@ export interface ClientOptions {
   pool?: string;
   /** Milliseconds (default: 5000). */
   timeout?: number;
+  /** Trust only these certificates, in PEM (default: those of Node.js). */
+  ca?: string | Buffer;
 }
 
 export interface Stat {
@@ -51,13 +54,13 @@ export interface PutOptions extends CallOptions {
 type Body<T> = (txn: Transaction) => Promise<T> | T;
 type ListedJson = WithBytes<"key" | "value"> & Partial<ErrorJson> & { tag?: string; bytes?: number };
 
-function condition(tag: string | null | undefined): Record<string, string> {
-  if (tag === undefined) return {};
-  return tag === null ? { "If-None-Match": "*" } : { "If-Match": `"${tag}"` };
-}
-
-async function bodyOf(response: Response): Promise<Buffer> {
-  return Buffer.from(await response.arrayBuffer());
+function condition(options: { ifTag?: string | null }): Record<string, string> {
+  if (!("ifTag" in options)) return {};
+  const tag = options.ifTag;
+  if (tag === null) return { "If-None-Match": "*" };
+  // `ifTag: entry?.tag` must not write without a condition.
+  if (tag === undefined || !/^[\w.]+$/.test(tag)) throw new AregError("invalid", "ifTag must be a tag, or null");
+  return { "If-Match": `"${tag}"` };
 }
 
 /** Any number of calls may run at once. There is nothing to close. */
@@ -66,7 +69,7 @@ export class Client {
 
   constructor(options: ClientOptions = {}) {
     const { urls = (process.env.AREG_URL ?? "").split(","), token = process.env.AREG_TOKEN ?? "" } = options;
-    this.#gateways = new Gateways(urls, token, options.pool, options.timeout ?? 5000);
+    this.#gateways = new Gateways({ ...options, urls, token, timeout: options.timeout ?? 5000 });
   }
 
   /** Returns undefined if the key has no value, as read() and stat() do. */
@@ -77,30 +80,30 @@ export class Client {
   /** The value with its tag. */
   read(key: Bytes, options: CallOptions = {}): Promise<Entry | undefined> {
     return this.#gateways.send({ kind: "read", route: "kv", query: { key } }, options, async (response) => {
-      const value = await bodyOf(response);
-      const tag = response.headers.get("ETag")?.split('"')[1];
+      const value = await readBody(response);
+      const tag = response.headers.etag?.split('"')[1];
       if (!tag) throw new Error("the reply has no ETag");
-      const ttl = response.headers.get("Areg-TTL-Ms");
+      const ttl = response.headers["areg-ttl-ms"];
       return { value, tag, bytes: value.length, ttl: ttl ? Number(ttl) : undefined };
-    }).catch(ignoreNotFound);
+    }).catch(ignore("not_found"));
   }
 
   async stat(key: Bytes, options: CallOptions = {}): Promise<Stat | undefined> {
     const call: Call = { kind: "read", route: "stat", query: { key } };
-    const stat = await this.#gateways.json<Stat & { ttl_ms?: number }>(call, options).catch(ignoreNotFound);
+    const stat = await this.#gateways.json<Stat & { ttl_ms?: number }>(call, options).catch(ignore("not_found"));
     return stat && { tag: stat.tag, bytes: stat.bytes, ttl: stat.ttl_ms };
   }
 
   /** Returns the new tag. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<string> {
     const query = { key, ttl: duration(options.ttl) };
-    const call: Call = { kind: "write", route: "kv", query, headers: condition(options.ifTag), body: value };
+    const call: Call = { kind: "write", route: "kv", query, headers: condition(options), body: Buffer.from(value) };
     return (await this.#gateways.json<{ tag: string }>(call, options)).tag;
   }
 
   /** Returns the new tag. */
   async delete(key: Bytes, options: CallOptions & { ifTag?: string } = {}): Promise<string> {
-    const call: Call = { kind: "write", route: "delete", query: { key }, headers: condition(options.ifTag) };
+    const call: Call = { kind: "write", route: "delete", query: { key }, headers: condition(options) };
     return (await this.#gateways.json<{ tag: string }>(call, options)).tag;
   }
 
@@ -138,7 +141,7 @@ export class Client {
 
   /** Gives the key this value while the lease is held. Throws "busy" if the key still has a value after `wait`. */
   lease(key: Bytes, value: Bytes, options: LeaseOptions = {}): Promise<Lease> {
-    const call = { route: "lease/acquire", query: { key }, body: value };
+    const call = { route: "lease/acquire", query: { key }, body: Buffer.from(value) };
     return Lease.acquire(this.#gateways, call, "busy", options, (reply: { tag: string; token: string }, terms) =>
       new Lease({ ...terms, family: "lease", holder: { key, tag: reply.tag }, token: reply.token }));
   }
@@ -147,12 +150,13 @@ export class Client {
   fencedGet(key: Bytes, token = 0n, options: CallOptions = {}): Promise<Buffer | undefined> {
     const query = { key, token: token || undefined };
     const call: Call = { kind: token ? "repeatable" : "read", route: "fenced/get", query, settledBy: "not_found" };
-    return this.#gateways.send(call, options, bodyOf).catch(ignoreNotFound);
+    return this.#gateways.send(call, options, readBody).catch(ignore("not_found"));
   }
 
   async fencedPut(key: Bytes, token: bigint, value: Bytes, options: CallOptions = {}): Promise<void> {
     // Not repeatable: a late first try could replace the holder's next value.
-    await this.#gateways.json({ kind: "write", route: "fenced/put", query: { key, token }, body: value }, options);
+    const call: Call = { kind: "write", route: "fenced/put", query: { key, token }, body: Buffer.from(value) };
+    await this.#gateways.json(call, options);
   }
 
   queue(key: Bytes): Queue {

@@ -32,10 +32,18 @@ export function hasCode(error: unknown, ...codes: (ErrorCode | undefined)[]): er
 /** What `error` becomes if an earlier try of the same call may take effect. */
 export function asUnknown(error: unknown): AregError {
   if (hasCode(error, "unknown")) return error;
-  return new AregError("unknown", `the write may take effect now, later or never: ${String(error)}`, { cause: error });
+  const message = `the write may take effect now, later or never: ${describe(error)}`;
+  return new AregError("unknown", message, { cause: error });
 }
 
-/** For catch(): a missing value is a result. */
-export function ignoreNotFound(error: unknown): undefined {
-  if (!hasCode(error, "not_found")) throw error;
+/** For catch(): this error gives the result undefined. */
+export function ignore(code: ErrorCode): (error: unknown) => undefined {
+  return (error) => {
+    if (!hasCode(error, code)) throw error;
+  };
+}
+
+export function describe(error: unknown): string {
+  if (error instanceof AggregateError) return error.errors.map(describe).join("; "); // A host with several addresses.
+  return error instanceof Error ? error.message : String(error);
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { AregError, asUnknown, hasCode } from "./error.js";
 import type { Call, CallOptions, Gateways, Sent } from "./gateways.js";
+import { readJson } from "./http.js";
 import { duration, type Query } from "./wire.js";
 
 export interface LeaseOptions extends CallOptions {
@@ -59,8 +60,11 @@ export class Lease {
     // A hung gateway must leave time to try another one.
     const timeout = options.timeout ?? Math.min(gateways.timeout, lease / 4);
     try {
-      const call: Call = { kind: "repeatable", route: `${family}/renew`, query };
-      const sent = await gateways.send(call, { ...options, timeout }, (reply, sent) => reply.json().then(() => sent));
+      const call: Call = { kind: "repeatable", route: `${family}/renew`, query, settledBy: "stale" };
+      const sent = await gateways.send(call, { ...options, timeout }, async (response, sent) => {
+        await readJson(response);
+        return sent;
+      });
       if (sent.monotonic > this.#sent.monotonic) this.#sent = sent;
     } catch (error) {
       if (hasCode(error, "stale", "not_found", "unauthorized", "denied")) this.#lose(error);
@@ -96,7 +100,7 @@ export class Lease {
     try {
       for (;;) {
         const held = await gateways.send(poll, options, async (response, sent) =>
-          create((await response.json()) as Reply, { gateways, lease, sent }));
+          create(await readJson<Reply>(response), { gateways, lease, sent }));
         wasGranted = true;
         try {
           // The grant may have come at any time of a long poll.

@@ -90,9 +90,9 @@ export class Log {
     await this.#gateways.json({ kind: "write", route: "log/trim", query: { key: this.key, before } }, options);
   }
 
-  async #append(route: string, body: Bytes, tags: string | undefined, options: AppendOptions): Promise<bigint> {
+  async #append(route: string, data: Bytes, tags: string | undefined, options: AppendOptions): Promise<bigint> {
     const query = { key: this.key, tags, after: options.after, tag: options.tag };
-    const reply = await this.#gateways.json<{ position: string }>({ kind: "write", route, query, body }, options);
-    return BigInt(reply.position);
+    const call: Call = { kind: "write", route, query, body: Buffer.from(data) };
+    return BigInt((await this.#gateways.json<{ position: string }>(call, options)).position);
   }
 }

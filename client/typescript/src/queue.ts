@@ -1,6 +1,6 @@
 // Queues, and the jobs that a worker has taken.
 
-import { ignoreNotFound } from "./error.js";
+import { ignore } from "./error.js";
 import type { CallOptions, Gateways } from "./gateways.js";
 import { Lease, type Grant, type LeaseOptions } from "./lease.js";
 import { bytes, duration, type Bytes, type WithBytes } from "./wire.js";
@@ -52,7 +52,7 @@ export class Queue {
   async push(value: Bytes, options: PushOptions & CallOptions = {}): Promise<bigint> {
     const { delay, long, partitions, orderKey } = options;
     const query = { key: this.key, delay: duration(delay), long, partitions, order_key: orderKey };
-    const call = { kind: "write", route: "queue/push", query, body: value } as const;
+    const call = { kind: "write", route: "queue/push", query, body: Buffer.from(value) } as const;
     return BigInt((await this.#gateways.json<{ id: string }>(call, options)).id);
   }
 
@@ -62,7 +62,7 @@ export class Queue {
     return Lease.acquire(this.#gateways, call, "not_found", options, (job: JobJson & { token: string }, terms) => {
       const grant: Grant = { ...terms, family: "queue", holder: { key: this.key, token: job.token }, token: job.token };
       return new Job(grant, BigInt(job.id), job.attempt, bytes(job, "value"));
-    }).catch(ignoreNotFound);
+    }).catch(ignore("not_found"));
   }
 
   count(options: CallOptions = {}): Promise<{ waiting: number; taken: number; partitions: number }> {

@@ -104,7 +104,7 @@ class Run implements Transaction {
 
   async #send(kind: "read" | "write" | "repeatable", route: string, fields: object): Promise<Reply> {
     const reads = [...this.#reads].map(([key_base64, { tag }]) => ({ key_base64, tag }));
-    const body = JSON.stringify({ ...fields, reads, request_base64: toBase64(this.options.request) });
+    const body = Buffer.from(JSON.stringify({ ...fields, reads, request_base64: toBase64(this.options.request) }));
     try {
       const reply = await this.gateways.json<Reply>({ kind, route, body }, this.options);
       if (reply.repeated) this.firstReply = bytes(reply, "reply");

@@ -15,7 +15,6 @@ from harness import must
 
 SOURCE_DIR = harness.SOURCE_DIR / "client/typescript"
 BUILD_DIR = harness.SOURCE_DIR / "build/typescript"
-GENERATED = shutil.ignore_patterns("node_modules", "dist", "*.tgz")
 SECONDS_MAX = 300
 
 
@@ -62,12 +61,18 @@ def run_tool(name, folder, *arguments):
     must(harness.run([tools() / "node_modules/.bin" / name, *arguments], cwd=folder, seconds_max=SECONDS_MAX))
 
 
+def copy_sources(folder):
+    """Make the folder a copy of the package's sources, with the tools."""
+    generated = shutil.ignore_patterns("node_modules", "dist", "*.tgz")
+    shutil.copytree(SOURCE_DIR, folder, dirs_exist_ok=True, ignore=generated)
+    (folder / "node_modules").symlink_to(tools() / "node_modules")
+
+
 @functools.cache
 def tarball():
     """The result of npm pack."""
     def pack(folder):
-        shutil.copytree(SOURCE_DIR, folder, dirs_exist_ok=True, ignore=GENERATED)
-        (folder / "node_modules").symlink_to(tools() / "node_modules")
+        copy_sources(folder)
         npm(folder, "pack")
 
     sources = [*SOURCE_DIR.glob("*.json"), *SOURCE_DIR.glob("src/*")]
@@ -94,8 +99,7 @@ def program(*sources):
         for path in sources:
             shutil.copy(path, folder)
         options = json.loads((SOURCE_DIR / "tsconfig.json").read_text())["compilerOptions"]
-        options |= {"rootDir": ".", "outDir": ".", "declaration": False, "noEmit": False,
-                    "typeRoots": [str(tools() / "node_modules/@types")]}
+        options |= {"noEmit": False, "paths": {}, "typeRoots": [str(tools() / "node_modules/@types")]}
         files = [path.name for path in sources]
         (folder / "tsconfig.json").write_text(json.dumps({"compilerOptions": options, "files": files}))
         run_tool("tsc", folder)
