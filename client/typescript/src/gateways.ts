@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { AregError, asUnknown, describe, hasCode, ignore, type ErrorCode } from "./error.js";
-import { Exchange, guard, readEvents, readJson, type Response } from "./http.js";
+import { Exchange, onAbort, readEvents, readJson, type Response } from "./http.js";
 import { decodeError, duration, encodeQuery, type ErrorJson, type Query } from "./wire.js";
 
 export interface CallOptions {
@@ -41,6 +41,7 @@ export interface Sent {
 
 type Decode<T> = (response: Response, sent: Sent, gateway: number) => T | Promise<T>;
 
+const URL_BYTES_MAX = 14 << 10; // The gateway refuses a much larger head without Areg-Error, which looks unknown.
 const POLL_MS_MAX = 10_000; // A hung gateway looks like a long poll, so polls are short.
 const GRACE_MS_MAX = 1000; // The gateway's own timeout gives a more exact error, so it gets time to arrive.
 const STABLE_MS_MIN = 1000; // Streams that break sooner are opened again with growing pauses.
@@ -154,8 +155,10 @@ export class Gateways {
     const method = call.kind === "read" && call.body === undefined ? "GET" : "POST";
     const headers = { Authorization: `Bearer ${token}`, ...call.headers };
     const url = `${this.#urls[index]}/v1/${call.route}?${encodeQuery(query)}`;
+    if (url.length > URL_BYTES_MAX) throw new AregError("too_big", "a key or an option is too long");
     const exchange = new Exchange(url, { method, headers, ca }, call.body);
-    const cancel = guard(wait + timeout + Math.min(timeout / 2, GRACE_MS_MAX), signal, () => exchange.cancel());
+    const timer = setTimeout(() => exchange.cancel(), wait + timeout + Math.min(timeout / 2, GRACE_MS_MAX));
+    const stopListening = onAbort(signal, () => exchange.cancel());
     try {
       const response = await exchange.response;
       if (response.statusCode !== 200) throw await errorOf(response);
@@ -166,7 +169,8 @@ export class Gateways {
       const failure = new AregError("unavailable", `${this.#urls[index]}: ${describe(cause)}`, { cause });
       throw call.kind === "read" || !exchange.isSent ? failure : asUnknown(failure);
     } finally {
-      cancel();
+      clearTimeout(timer);
+      stopListening();
     }
   }
 }

@@ -41,15 +41,11 @@ export class Exchange {
   }
 }
 
-/** Calls `stop` after `ms`, or when `signal` aborts. Returns a function that cancels both. */
-export function guard(ms: number, signal: AbortSignal | undefined, stop: () => void): () => void {
-  const timer = setTimeout(stop, ms);
+/** Returns a function that removes the listener. */
+export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal) setMaxListeners(Infinity, signal); // Any number of calls may share a signal.
-  signal?.addEventListener("abort", stop);
-  return () => {
-    clearTimeout(timer);
-    signal?.removeEventListener("abort", stop);
-  };
+  signal?.addEventListener("abort", listener);
+  return () => signal?.removeEventListener("abort", listener);
 }
 
 export async function readBody(response: Response): Promise<Buffer> {
@@ -77,12 +73,13 @@ export async function* readEvents(response: Response, signal?: AbortSignal): Asy
 
 async function* readLines(response: Response, signal?: AbortSignal): AsyncGenerator<string, never> {
   const chunks = response.setEncoding("utf8")[Symbol.asyncIterator]() as AsyncIterator<string, undefined>;
+  const stopListening = onAbort(signal, () => response.destroy());
   try {
     for (let rest = ""; ; ) {
       signal?.throwIfAborted();
-      const cancel = guard(SILENCE_MS_MAX, signal, () => response.destroy());
+      const timer = setTimeout(() => response.destroy(), SILENCE_MS_MAX);
       const chunk = await chunks.next().catch(() => undefined);
-      cancel();
+      clearTimeout(timer);
       if (chunk?.value === undefined) throw new AregError("unavailable", "the connection to the gateway is lost");
       const lines = chunk.value.split("\n");
       lines[0] = rest + lines[0];
@@ -90,6 +87,7 @@ async function* readLines(response: Response, signal?: AbortSignal): AsyncGenera
       yield* lines;
     }
   } finally {
+    stopListening();
     response.destroy();
   }
 }

@@ -93,6 +93,7 @@ export class Lease {
     create: (reply: Reply, terms: Pick<Grant, "gateways" | "lease" | "sent">) => Held,
   ): Promise<Held> {
     const { lease = 10_000, wait = Infinity, autoRenew = true, signal } = options;
+    if (Number.isNaN(wait)) throw new AregError("invalid", "wait must be a number of milliseconds");
     const until = performance.now() + wait;
     const query = { ...call.query, lease: duration(lease) };
     const poll: Call = { ...call, query, kind: "repeatable", wait: { until, pending } };

@@ -44,6 +44,7 @@ class Run implements Transaction {
   readonly #conditions: object[] = [];
   readonly #jobs: object[] = [];
   #reading: Promise<unknown> = Promise.resolve();
+  #hasReturned = false;
 
   constructor(private readonly gateways: Gateways, private readonly options: Options) {}
 
@@ -63,23 +64,28 @@ class Run implements Transaction {
   }
 
   put(key: Bytes, value: Bytes, { ttl }: { ttl?: number } = {}) {
+    this.#checkOpen();
     this.#writes.set(toBase64(key), { value: Buffer.from(value), ttl });
   }
 
   delete(key: Bytes) {
+    this.#checkOpen();
     this.#writes.set(toBase64(key), {});
   }
 
   expect(key: Bytes, tag: string | null) {
+    this.#checkOpen();
     this.#conditions.push({ key_base64: toBase64(key), tag });
   }
 
   push(queue: Bytes, value: Bytes, { delay, long, partitions, orderKey }: PushOptions = {}) {
+    this.#checkOpen();
     const options = { delay: duration(delay), long, partitions, order_key_base64: toBase64(orderKey) };
     this.#jobs.push({ queue_base64: toBase64(queue), value_base64: toBase64(value), ...options });
   }
 
   async commit(reply: Bytes | undefined): Promise<void> {
+    this.#hasReturned = true;
     await this.#reading;
     if (this.conflict) throw this.conflict;
     const isRequest = this.options.request !== undefined;
@@ -90,6 +96,11 @@ class Run implements Transaction {
     const stored = { reply_base64: toBase64(reply), keep: duration(this.options.keep) };
     const kind = isRequest ? "repeatable" : hasEffect ? "write" : "read";
     await this.#send(kind, "txn/commit", { conditions: this.#conditions, writes, jobs: this.#jobs, ...stored });
+  }
+
+  /** After a forgotten `await`, a write would otherwise be lost without an error. */
+  #checkOpen(): void {
+    if (this.#hasReturned) throw new AregError("invalid", "the transaction's function has returned; await its work");
   }
 
   async #read(names: string[]): Promise<void> {

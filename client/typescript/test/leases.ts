@@ -1,0 +1,146 @@
+// Locks, leases and queues.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AregError } from "areg";
+import { check, client, fails, faults, Proxy, relay, second, text } from "./support.js";
+
+check("a lock has one holder, and its token fences the earlier one", async (key) => {
+  const data = `${key}data`;
+  const old = await client.lock(key);
+  assert.equal(await client.fencedGet(data, old.token), undefined);
+  await client.fencedPut(data, old.token, "old");
+  await fails("busy", client.lock(key, { wait: 0 }));
+  await fails("busy", client.lock(key, { wait: 50 }));
+  const waiting = client.lock(key);
+  await old.release();
+  const lock = await waiting;
+  assert.deepEqual([old.left, old.lost.aborted, lock.token > old.token], [0, false, true]);
+  assert.equal(String(await client.fencedGet(data, lock.token)), "old");
+  await fails("stale", client.fencedPut(data, old.token, "late"));
+  assert.equal(String(await client.fencedGet(data)), "old");
+  await lock.release();
+});
+
+check("a lease is renewed in the background, also past a hung gateway", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  const lease = await proxy.client(second).lease(key, "me", { lease: 2000 });
+  proxy.usual = faults.hang;
+  await fails("busy", client.lease(key, "other", { wait: 3500 }));
+  assert.deepEqual([await text(key), lease.lost.aborted], ["me", false]);
+  await lease.release();
+  assert.equal(await text(key), undefined);
+});
+
+check("a lease without renewals is lost before the next holder gets it", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  const old = await proxy.client().lease(key, "old", { lease: 600 });
+  proxy.usual = faults.hang;
+  const lease = await client.lease(key, "new");
+  assert.deepEqual([old.left, old.lost.aborted, lease.token > old.token], [0, true, true]);
+  await lease.release();
+});
+
+check("a refused renewal signals the loss at once, also after a lost try", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  const lease = await proxy.client().lease(key, "me", { lease: 60_000 });
+  await client.put(key, "other");
+  void proxy.plan("lease/renew", faults.loseReply);
+  await fails("stale", lease.renew());
+  assert.deepEqual([lease.left, (lease.lost.reason as AregError).code], [0, "stale"]);
+  await fails("stale", lease.release());
+  assert.equal(await text(key), "other");
+});
+
+check("a lease counts from the sending of its request", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  let arrived = 0;
+  proxy.usual = async (forward, response) => {
+    arrived = performance.now();
+    relay(await sleep(100, await forward()), response);
+  };
+  const lock = await proxy.client().lock(key, { lease: 60_000, autoRenew: false });
+  assert.ok(performance.now() + lock.left <= arrived + 60_000);
+  const acquired = arrived;
+  await lock.renew();
+  assert.ok(lock.left + performance.now() > acquired + 60_000 && performance.now() + lock.left <= arrived + 60_000);
+  await lock.release();
+});
+
+check("a lease ends when the wall clock jumps ahead, as after a suspension", async (key, context) => {
+  const lock = await client.lock(key, { lease: 60_000 });
+  const later = Date.now() + 60_000;
+  context.mock.method(Date, "now", () => later);
+  assert.equal(lock.left, 0);
+  await once(lock.lost, "abort");
+});
+
+check("a lock that comes after a long wait is renewed before it is returned", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  await client.lock(key, { lease: 1200, autoRenew: false });
+  const lock = await proxy.client().lock(key, { lease: 1000, autoRenew: false });
+  assert.deepEqual(proxy.routes, ["lock/acquire", "lock/renew"]);
+  assert.ok(lock.left > 0);
+  await lock.release();
+});
+
+check("a grant that another client has taken meanwhile is not returned", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  let otherToken = 0n;
+  void proxy.plan("lock/acquire", async (forward, response) => {
+    const reply = await forward();
+    const other = await client.lock(key);
+    otherToken = other.token;
+    await other.release();
+    relay(reply, response);
+  });
+  const lock = await proxy.client().lock(key, { lease: 600 });
+  assert.ok(lock.token > otherToken);
+  await lock.release();
+});
+
+check("a waiting take goes on at another gateway", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  const lost = proxy.plan("queue/take", faults.loseRequest);
+  const taken = proxy.client(second).queue(key).take();
+  await lost;
+  const id = await client.queue(key).push(Buffer.from([0xff, 0]));
+  const job = await taken;
+  assert.deepEqual([job?.id, job?.attempt, job?.value], [id, 1, Buffer.from([0xff, 0])]);
+  await job?.finish();
+  assert.equal(await client.queue(key).take({ wait: 50 }), undefined);
+});
+
+check("jobs are released, delayed, set aside, retried and dropped", async (key) => {
+  const queue = client.queue(key);
+  const states = async () => (await queue.jobs()).jobs.map((job) => `${job.value.toString()} ${job.state}`).sort();
+  const id = await queue.push("a");
+  const delayed = await queue.push("b", { delay: 60_000 });
+  const job = await queue.take();
+  assert.deepEqual(await states(), ["a taken", "b delayed"]);
+  assert.equal((await queue.jobs({ limit: 1 })).more, true);
+  await job?.release();
+  assert.equal(await queue.take({ wait: 0, maxAttempts: 1 }), undefined);
+  await queue.drop(delayed);
+  assert.deepEqual(await states(), ["a dead"]);
+  await queue.retry(id);
+  assert.deepEqual(await queue.count(), { waiting: 1, taken: 0, partitions: 0 });
+  await (await queue.take())?.release({ delay: 60_000 });
+  assert.deepEqual(await states(), ["a delayed"]);
+  await queue.delete();
+  assert.deepEqual(await states(), []);
+});
+
+check("jobs with one order key keep their order in a queue with partitions", async (key) => {
+  const queue = client.queue(key);
+  const options = { partitions: 4, orderKey: Buffer.from([0xff]) };
+  for (const value of "abc") await queue.push(value, options);
+  await client.transact((txn) => txn.push(key, "d", options));
+  assert.deepEqual(await queue.count(), { waiting: 4, taken: 0, partitions: 4 });
+  for (const value of "abcd") {
+    const job = await queue.take();
+    assert.equal(job?.value.toString(), value);
+    await job.finish();
+  }
+});
