@@ -209,6 +209,10 @@ func (c *Client) try(ctx context.Context, gateway int32, r *request, result any)
 	return nil
 }
 
+// This is the gateway's limit for a whole head. A much larger head would get
+// an error without a name, which counts as an unknown outcome.
+const queryBytesMax = 14 << 10
+
 // open sends a request once, and returns its response if the status is 200.
 func (c *Client) open(ctx context.Context, gateway int32, r *request) (*http.Response, error) {
 	base, method := c.config.URLs[gateway], http.MethodPost
@@ -218,13 +222,17 @@ func (c *Client) open(ctx context.Context, gateway int32, r *request) (*http.Res
 	if c.config.Pool != "" {
 		r.query.Set("pool", c.config.Pool)
 	}
+	query := r.query.Encode()
+	if len(query) > queryBytesMax {
+		return nil, &Error{Code: ErrTooBig, Message: "a key or an option is too long"}
+	}
 	var isConnected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) },
 	})
 	// The transport may read the body after RoundTrip has returned, when the caller owns it again.
 	body := bytes.NewReader(clone(r.body))
-	message, err := http.NewRequestWithContext(ctx, method, base+"/v1/"+r.route+"?"+r.query.Encode(), body)
+	message, err := http.NewRequestWithContext(ctx, method, base+"/v1/"+r.route+"?"+query, body)
 	if err != nil {
 		return nil, invalid(err.Error())
 	}

@@ -162,6 +162,9 @@ func (c *Client) listen(ctx context.Context, gateway int32, r *request, deliver 
 	for {
 		var data item
 		name, err := readEvent(lines, &data)
+		if err != nil && ctx.Err() != nil {
+			return r.unanswered(fmt.Sprintf("the stream from %s was silent for %v", c.config.URLs[gateway], c.silence))
+		}
 		if err != nil {
 			return r.unanswered(fmt.Sprintf("the stream from %s has broken: %v", c.config.URLs[gateway], err))
 		}

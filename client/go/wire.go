@@ -42,10 +42,13 @@ func (d duration) String() string {
 
 func (d duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// A number may have quotes in JSON.
+// A number may have quotes in JSON, or be null.
 type number uint64
 
 func (n *number) UnmarshalJSON(text []byte) error {
+	if string(text) == "null" {
+		return nil
+	}
 	value, err := strconv.ParseUint(strings.Trim(string(text), `"`), 10, 64)
 	*n = number(value)
 	return err
