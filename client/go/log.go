@@ -2,6 +2,7 @@ package areg
 
 import (
 	"context"
+	"strconv"
 	"time"
 )
 
@@ -43,10 +44,11 @@ func (l Log) Append(ctx context.Context, record Record, options ...Option) (uint
 func (l Log) AppendBatch(ctx context.Context, records []Record, options ...Option) (uint64, error) {
 	list := make([]object, len(records))
 	for i, record := range records {
-		list[i] = object{"value_base64": clone(record.Value)}
-		if len(record.Tags) > 0 {
-			list[i]["tags"] = record.Tags
+		tags := make([]string, len(record.Tags)) // The gateway's JSON numbers have only 63 bits.
+		for j, tag := range record.Tags {
+			tags[j] = strconv.FormatUint(tag, 10)
 		}
+		list[i] = object{"value_base64": clone(record.Value), "tags": tags}
 	}
 	var reply item
 	err := l.client.call(ctx, writes, "log/batch", l.key, object{"records": list}.encode(), &reply, options...)
