@@ -16,7 +16,8 @@ enum { FREED_LOOK_NS = 100 * MS };
 /* The same for a watch, which would never end. */
 #define FREED_WATCH_LOOK_NS UINT64_C(5000000000)
 #define KNOWN_FLAGS                                                                                                    \
-    (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX | AREG_CALL_FAIL_FAST | AREG_CALL_FORCE)
+    (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX | AREG_CALL_FAIL_FAST |                  \
+     AREG_CALL_FORCE | AREG_CALL_SIZES)
 
 struct machine_time calls_time(void)
 {
