@@ -113,7 +113,8 @@ static void take_jobs(struct exchange *exchange)
         json_number64(json, "id", job->id);
         json_string(json, "state", states[job->state]);
         json_uint(json, "attempt", job->attempt);
-        json_uint(json, "left_ms", job->left_ms);
+        if (job->state != AREG_JOB_DEAD)
+            json_uint(json, "left_ms", job->left_ms);
         json_any_bytes(json, "value", slice_borrow(job->data, job->data_bytes));
         json_end_object(json);
     }
