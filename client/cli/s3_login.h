@@ -1,6 +1,7 @@
 /*
  * The first user of a new S3 gateway, and the environment variables that lead S3 clients to the gateway.
- * "areg-lab up --s3" and "areg-reconfig init --s3" both give them to their user.
+ * "areg-lab up --s3" and "areg-reconfig init --s3" both give them to their user. With --api, they also share the names
+ * of the users' pool and key file.
  */
 #ifndef CLIENT_CLI_S3_LOGIN_H
 #define CLIENT_CLI_S3_LOGIN_H
@@ -11,6 +12,9 @@
 #include <stdio.h>
 
 #define S3_USERS_NAME "s3-users.conf"
+#define USERS_POOL_NAME "users"
+#define USERS_KEY_NAME "users.secret"
+#define API_USER_NAME "root"
 #define S3_REGION "us-east-1"
 
 enum { S3_NEW_ACCESS_KEY_BYTES = 20, S3_NEW_SECRET_KEY_BYTES = 40, S3_VARIABLE_COUNT = 13 };

@@ -112,7 +112,7 @@ const struct command command_shell = {
     .text = "Start a cluster, and a shell in which AREG_SEEDS, AREG_LAB_DIR and PATH point to it; or run COMMAND\n"
             "instead of the shell. The cluster stops when the shell or command ends. Without --dir, its data is in\n"
             "a temporary directory, which is removed. The exit code is that of the shell or command.\n"
-            "With --objects, AREG_POOL is set, too; with --s3, the variables of S3 clients, as by areg-lab up.",
+            "With --objects, AREG_POOL is set, too; with --s3 or --api, the same variables as by areg-lab up.",
     .examples = "  areg-lab shell\n"
                 "  areg-lab shell -n 3 -- areg put greeting hello\n",
     .takes_rest = true,

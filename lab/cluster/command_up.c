@@ -42,7 +42,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->machine_count = (unsigned)up->machine_count;
     options->kind = kind_of(up);
     options->has_pools = up->has_pools;
-    options->has_objects = up->has_objects || up->has_gateway;
+    options->has_objects = up->has_objects || up->gateway.s3;
     options->is_secure = up->is_secure;
     options->has_metrics = up->has_metrics;
     options->sync = up->sync ? up->sync : "batch";
@@ -58,7 +58,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
                             MEMBER_COUNT_MAX, up->code);
         if ((options->kind >= POOL_DECIDED || options->has_objects) && !code_can_decide(options->code))
             return why_fail(why, AREG_EINVAL, "--%s needs a repl, rs or ec code, not %s",
-                            up->has_gateway   ? "s3"
+                            up->gateway.s3    ? "s3"
                             : up->has_objects ? "objects"
                                               : pool_kind_name(pool_kind_max(kind_of(up), POOL_DECIDED)),
                             up->code);
@@ -92,9 +92,11 @@ static bool asks_for_another(const struct up_flags *up, const struct local_clust
 static enum areg_error start_gateway(struct local_cluster *cluster, const struct up_flags *up, const bool *was_running,
                                      int signal_fd, char why[LOCAL_WHY_BYTES])
 {
-    if (!up->has_gateway && !cluster->gateway.port)
-        return AREG_OK;
-    const enum areg_error error = local_gateway_start(cluster, (uint32_t)up->common.timeout_ms, signal_fd, why);
+    const struct local_gateway_wish wish = {.services = up->gateway,
+                                            .spreads = !up->has_spares,
+                                            .wait_ms = (uint32_t)up->common.timeout_ms,
+                                            .interrupt_fd = signal_fd};
+    const enum areg_error error = local_gateway_start(cluster, wish, why);
     for (unsigned i = 0; error && i < cluster->host_count; i++)
         if (!was_running[i])
             local_kill(cluster->hosts[i].process);
@@ -164,7 +166,7 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
              code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
     if (!error && up->has_objects && !cluster->has_objects)
         error = refuse_flag(dir, "objects", command, why);
-    if (!error && up->has_gateway && !cluster->has_objects)
+    if (!error && up->gateway.s3 && !cluster->has_objects)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --s3 or --objects: give another --dir", dir);
     if (!error && up->is_secure && !cluster->is_secure)
@@ -199,7 +201,7 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail_usage(
             "give --%s or --pools: the first is for all keys, the second only for those under " META_POOL_PREFIX,
             pool_kind_name(pool_kind_max(kind_of(up), POOL_DECIDED)));
-    if (up->has_gateway && local_gateway_find((char[PATH_MAX]){0}, why) != AREG_OK)
+    if ((up->gateway.s3 || up->gateway.api) && local_gateway_find(up->gateway, (char[PATH_MAX]){0}, why) != AREG_OK)
         return program_fail_usage("%s", why);
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
@@ -220,8 +222,10 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
             fprintf(stderr,
                     "areg-lab: metrics of %s: http://127.0.0.1:%u/metrics; of all hosts: %s/" LOCAL_TARGETS_NAME "\n",
                     cluster->hosts[0].id.text, cluster->hosts[0].metrics_port, cluster->dir);
-        if (cluster->gateway.port)
+        if (cluster->gateway.s3_port)
             fprintf(stderr, "areg-lab: S3 gateway at %s\n", cluster->gateway.endpoint);
+        if (cluster->gateway.api_port)
+            fprintf(stderr, "areg-lab: HTTP API at %s\n", cluster->gateway.url);
     }
     return EXIT_CODE_OK;
 }
@@ -260,7 +264,7 @@ int up_end(const char *dir, const struct common_flags *common)
 
 /* ---------------------------------------------------------------- up */
 
-static void print_gateway(struct json_writer *json, const struct local_cluster *cluster)
+static void print_s3(struct json_writer *json, const struct local_cluster *cluster)
 {
     const struct local_gateway *gateway = &cluster->gateway;
     char path[LOCAL_PATH_BYTES];
@@ -271,6 +275,20 @@ static void print_gateway(struct json_writer *json, const struct local_cluster *
     json_string(json, "access_key", gateway->access_key);
     json_string(json, "secret_key", gateway->secret_key);
     json_string(json, "users", local_file_path(cluster, S3_USERS_NAME, path));
+    local_json_address(json, "metrics", gateway->metrics_port);
+    json_end_object(json);
+}
+
+static void print_api(struct json_writer *json, const struct local_cluster *cluster)
+{
+    const struct local_gateway *gateway = &cluster->gateway;
+    char path[LOCAL_PATH_BYTES];
+    json_begin_object(json, "api");
+    json_int(json, "pid", gateway->process.pid);
+    json_string(json, "url", gateway->url);
+    json_string(json, "user", API_USER_NAME);
+    json_string(json, "token", gateway->token);
+    json_string(json, "users_key", local_file_path(cluster, USERS_KEY_NAME, path));
     local_json_address(json, "metrics", gateway->metrics_port);
     json_end_object(json);
 }
@@ -312,8 +330,10 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     }
     if (cluster->has_metrics)
         json_string(&json, "targets", local_file_path(cluster, LOCAL_TARGETS_NAME, path));
-    if (cluster->gateway.port)
-        print_gateway(&json, cluster);
+    if (cluster->gateway.s3_port)
+        print_s3(&json, cluster);
+    if (cluster->gateway.api_port)
+        print_api(&json, cluster);
     json_begin_array(&json, "hosts");
     for (unsigned i = 0; i < cluster->host_count; i++)
         print_host(&json, cluster, &cluster->hosts[i]);
@@ -348,11 +368,11 @@ static enum exit_code run_up(struct call *call)
     struct local_cluster cluster;
     exit_code = up_start(&cluster, &up, program_lab_dir(up.dir), signal_fd);
     close(signal_fd);
-    if (!up.has_gateway || up.common.json)
+    if ((!up.gateway.s3 && !up.gateway.api) || up.common.json)
         return exit_code ? exit_code : print_up(&cluster, up.common.json);
     if (!exit_code && !variables_print(&cluster, &up))
         exit_code = program_fail(AREG_ENOMEM, "out of memory");
-    /* An empty eval would succeed, and a script would go on with the user's usual S3 store. */
+    /* An empty eval would succeed, and a script would go on with the user's usual store. */
     if (exit_code && !isatty(STDOUT_FILENO))
         puts("false");
     return exit_code;
@@ -379,6 +399,9 @@ const struct command command_up = {
         "commands for eval are printed. They set the variables of areg, of AWS clients, and of the rclone remote\n"
         "\"areg\"; AREG_POOL only if you also give --objects. Older AWS clients, like those of Debian 12, ignore\n"
         "AWS_ENDPOINT_URL, and contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
+        "With --api, a gateway serves the HTTP API, with its users in the pool \"users\". Shell commands for eval are\n"
+        "printed, too. They set AREG_URL, AREG_TOKEN of the admin \"root\", and AREG_GATEWAY_USERS_KEY for\n"
+        "areg-gateway user. With --s3, the same gateway serves both. An existing cluster can get --api later.\n\n"
         "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
         "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
@@ -387,6 +410,7 @@ const struct command command_up = {
                 "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
                 "  export AREG_SEEDS=$(areg-lab up --objects) AREG_POOL=objects\n"
                 "  eval \"$(areg-lab up --s3)\" && rclone copy docs areg:docs\n"
+                "  eval \"$(areg-lab up --api --transactional)\"\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
                 "  areg-lab up -n 12 --code ec:4+2 --machines 3 --dir /tmp/servers\n"
                 "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",

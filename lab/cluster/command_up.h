@@ -14,7 +14,7 @@ struct up_flags {
     bool is_transactional;
     bool has_pools;
     bool has_objects;
-    bool has_gateway;
+    struct local_services gateway;
     bool is_secure;
     bool has_metrics;
     bool has_spares;
@@ -47,7 +47,8 @@ struct up_flags {
         {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "only compare-and-set, for clients of 0.1.0", 0, 0},       \
         {"pools", 0, FLAG_SWITCH, &(up)->has_pools, NULL, "a plain pool, and a transactional one for meta/", 0, 0},     \
         {"objects", 0, FLAG_SWITCH, &(up)->has_objects, NULL, "also an object pool, named objects", 0, 0},              \
-        {"s3", 0, FLAG_SWITCH, &(up)->has_gateway, NULL, "also an object pool with an S3 gateway", 0, 0},               \
+        {"s3", 0, FLAG_SWITCH, &(up)->gateway.s3, NULL, "also an object pool with an S3 gateway", 0, 0},                \
+        {"api", 0, FLAG_SWITCH, &(up)->gateway.api, NULL, "also a gateway with the HTTP API", 0, 0},                    \
         {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},              \
         {"metrics", 0, FLAG_SWITCH, &(up)->has_metrics, NULL, "serve metrics, at the ports in DIR/targets.json", 0, 0}, \
         {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},    \

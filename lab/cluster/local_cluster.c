@@ -96,7 +96,8 @@ static bool port_is_taken(const struct local_cluster *cluster, uint16_t port)
         if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, inner) == 0 ||
             cluster->hosts[i].metrics_port == port)
             return true;
-    return port == cluster->gateway.port || port == cluster->gateway.metrics_port;
+    const struct local_gateway *gateway = &cluster->gateway;
+    return port == gateway->s3_port || port == gateway->api_port || port == gateway->metrics_port;
 }
 
 /* Pick a free port at random, so that clusters starting at the same time rarely collide; 0 if none is found. */
@@ -157,9 +158,11 @@ static bool keep_or_pick_port(const struct local_cluster *cluster, uint16_t *por
     return *port != 0;
 }
 
-enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
+enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, struct local_services services,
+                                                 char why[LOCAL_WHY_BYTES])
 {
-    if (keep_or_pick_port(cluster, &cluster->gateway.port) &&
+    if ((!services.s3 || keep_or_pick_port(cluster, &cluster->gateway.s3_port)) &&
+        (!services.api || keep_or_pick_port(cluster, &cluster->gateway.api_port)) &&
         (!cluster->has_metrics || keep_or_pick_port(cluster, &cluster->gateway.metrics_port)))
         return AREG_OK;
     return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
@@ -245,8 +248,10 @@ static void print_cluster_line(const struct local_cluster *cluster, FILE *to)
     json_string(&json, "sync", cluster->sync);
     json_string(&json, "aregd", cluster->aregd);
     const struct local_gateway *gateway = &cluster->gateway;
-    if (gateway->port) {
-        json_uint(&json, "s3_port", gateway->port);
+    if (gateway->api_port)
+        json_uint(&json, "api_port", gateway->api_port);
+    if (gateway->s3_port || gateway->api_port) {
+        json_uint(&json, "s3_port", gateway->s3_port);
         json_uint(&json, "s3_metrics_port", gateway->metrics_port);
         json_int(&json, "s3_pid", gateway->process.pid);
         json_uint(&json, "s3_started_ticks", gateway->process.started_ticks);
@@ -350,7 +355,9 @@ static void read_gateway_field(struct local_gateway *gateway, const struct json_
     if (!json_get_count(field, &count))
         return;
     if (json_name_is(field, "s3_port") && count <= UINT16_MAX)
-        gateway->port = (uint16_t)count;
+        gateway->s3_port = (uint16_t)count;
+    if (json_name_is(field, "api_port") && count <= UINT16_MAX)
+        gateway->api_port = (uint16_t)count;
     if (json_name_is(field, "s3_metrics_port") && count <= UINT16_MAX)
         gateway->metrics_port = (uint16_t)count;
     if (json_name_is(field, "s3_pid") && count <= INT32_MAX)

@@ -5,7 +5,7 @@
  *     DIR/state.jsonl    its processes: one line for the cluster, one for each host
  *     DIR/s1/ ...        the hosts' data
  *     DIR/s1.log ...     the hosts' logs
- *     DIR/_spread.log    with an object pool, or more hosts than the code takes: the output of areg-reconfig
+ *     DIR/_spread.log    with further pools, or more hosts than the code takes: the output of areg-reconfig
  *     DIR/targets.json   with metrics: where the hosts serve them, for file_sd_configs of Prometheus
  *     DIR/lock           held while any of these is changed
  *
@@ -15,10 +15,12 @@
  *     DIR/allow.conf     the allow-list that the hosts start with
  *     DIR/client.conf    client settings with the hosts' keys and the admin's key file
  *
- * A cluster with an S3 gateway also has (lab/cluster/local_gateway.h):
+ * A cluster with a gateway also has (lab/cluster/local_gateway.h):
  *
- *     DIR/s3-users.conf  its users
- *     DIR/_gateway.log   its log
+ *     DIR/_gateway.log    its log
+ *     DIR/s3-users.conf   with S3: its file of users
+ *     DIR/users.secret    with the API: the key that seals the users in the cluster
+ *     DIR/api-token.conf  with the API: the token of their admin
  *
  * No other file is ever written or removed. The state records which processes were started. To find out which still
  * run, compare pids and start times (lab/cluster/process.h).
@@ -38,6 +40,7 @@
 #define LOCAL_GENESIS_NAME "genesis.conf"
 #define LOCAL_TARGETS_NAME "targets.json"
 #define LOCAL_SPREAD_LOG_NAME "_spread.log"
+#define LOCAL_GATEWAY_LOG_NAME "_gateway.log" /* s3.log is a host's */
 #define OBJECT_POOL_NAME "objects"
 
 struct local_host {
@@ -50,14 +53,24 @@ struct local_host {
     struct process process;
 };
 
+/** What a gateway serves. */
+struct local_services {
+    bool s3;
+    bool api;
+};
+
 struct local_gateway {
-    uint16_t port;         /* of 127.0.0.1; 0: the cluster has no gateway */
-    uint16_t metrics_port; /* 0: none */
+    /* Of 127.0.0.1; 0: not served. */
+    uint16_t s3_port;
+    uint16_t api_port;
+    uint16_t metrics_port;
     struct process process;
     /* Set by local_gateway_start(); not saved. */
     char endpoint[sizeof "http://127.0.0.1:65535"];
     char access_key[256];
     char secret_key[256];
+    char url[sizeof "http://127.0.0.1:65535"];
+    char token[256];
 };
 
 struct local_cluster {
@@ -156,7 +169,8 @@ enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id,
 /** Pick a port for the metrics of each host, if they have none yet. Not saved. AREG_EINVAL: a host runs. AREG_EIO. */
 enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Pick the ports of a gateway that is down; it keeps those that are still free. Not saved. AREG_EIO. */
-enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
+enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, struct local_services services,
+                                                 char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Give a host, before it starts, a listening port other than the published one. Not saved. False: no free port. */
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port);
 /** The number of hosts in genesis.conf. */

@@ -1,5 +1,6 @@
 #include "lab/cluster/local_hosts.h"
 
+#include "client/cli/s3_login.h"
 #include "core/cli/cluster_file.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
@@ -17,6 +18,7 @@
 #include <unistd.h>
 
 enum { KILLED_WAIT_MS = 5000, PING_WAIT_MS = 1000, PAUSE_STEP_MS = 10, WORD_COUNT_MAX = 12 };
+enum { POOL_WORDS_BYTES = 128 + MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) };
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -253,7 +255,7 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
 }
 
 /* Run areg-reconfig, which ends when it makes no progress. `words` is split in place; the third one is a pool or host.
- */
+ * AREG_ESTALE: it has exited with a conflict, as for a pool that exists. */
 static enum areg_error run_edit(const struct local_cluster *cluster, const char *purpose, char *words, int interrupt_fd,
                                 char why[LOCAL_WHY_BYTES])
 {
@@ -288,20 +290,42 @@ static enum areg_error run_edit(const struct local_cluster *cluster, const char 
     if (waitpid(process.pid, &status, 0) == process.pid && status == 0)
         return AREG_OK;
     local_last_log_line(log, line, sizeof line);
-    return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
-                          : why_fail(why, AREG_EIO, "cannot %s %s: %s", purpose, argv[3], line);
+    if (is_interrupted)
+        return why_fail(why, AREG_ECANCELED, "interrupted");
+    const bool is_conflict = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CODE_CONFLICT;
+    return why_fail(why, is_conflict ? AREG_ESTALE : AREG_EIO, "cannot %s %s: %s", purpose, argv[3], line);
+}
+
+/* Keep a new pool off the spare hosts. */
+static void append_first_hosts(const struct local_cluster *cluster, char words[POOL_WORDS_BYTES])
+{
+    for (unsigned i = 0; cluster->host_count > cluster->code.n && i < cluster->code.n; i++)
+        text_append(words, POOL_WORDS_BYTES, "%s%s", i ? "," : " --on ", cluster->hosts[i].id.text);
+}
+
+enum areg_error local_hosts_add_users_pool(const struct local_cluster *cluster, bool spreads, int interrupt_fd,
+                                           char why[LOCAL_WHY_BYTES])
+{
+    char code[CODE_TEXT_BYTES];
+    char words[POOL_WORDS_BYTES];
+    snprintf(words, sizeof words, "pool create " USERS_POOL_NAME " --transactional --force --code %s --shards 1",
+             code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
+    if (!spreads)
+        append_first_hosts(cluster, words);
+    const enum areg_error error = run_edit(cluster, "create the pool", words, interrupt_fd, why);
+    return error == AREG_ESTALE ? AREG_OK : error;
 }
 
 static enum areg_error add_object_pool(const struct local_cluster *cluster, const struct local_options *options,
                                        bool spreads, int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
     char code[CODE_TEXT_BYTES];
-    char words[128 + MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1)];
+    char words[POOL_WORDS_BYTES];
     /* As in the cluster file, the code may tolerate no failure. */
     snprintf(words, sizeof words, "pool create " OBJECT_POOL_NAME " --objects --force --code %s --shards %u",
              code_print(cluster->code, code), options->shard_count);
-    for (unsigned i = 0; !spreads && cluster->host_count > cluster->code.n && i < cluster->code.n; i++)
-        text_append(words, sizeof words, "%s%s", i ? "," : " --on ", cluster->hosts[i].id.text);
+    if (!spreads)
+        append_first_hosts(cluster, words);
     const enum areg_error error = run_edit(cluster, "create the pool", words, interrupt_fd, why);
     snprintf(words, sizeof words, "apply --pool " OBJECT_POOL_NAME " --force delta %u", options->delta);
     return error || options->delta == DELTA_DEFAULT ? error
@@ -342,16 +366,23 @@ enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct 
     return error;
 }
 
+enum areg_error local_hosts_end_gateway(struct local_cluster *cluster, uint32_t wait_ms, char why[LOCAL_WHY_BYTES])
+{
+    const struct process gateway = cluster->gateway.process;
+    if (process_ask_to_end(gateway) == AREG_EIO || (!process_await_end(gateway, wait_ms) && !local_kill(gateway)))
+        return why_fail(why, AREG_EIO, "cannot end the gateway (pid %d)", (int)gateway.pid);
+    cluster->gateway.process = (struct process){0};
+    return AREG_OK;
+}
+
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,
                                     unsigned *killed_count, char why[LOCAL_WHY_BYTES])
 {
     *ended_count = 0;
     *killed_count = 0;
     /* The gateway's last requests need the hosts. */
-    const struct process gateway = cluster->gateway.process;
-    if (process_ask_to_end(gateway) == AREG_EIO || (!process_await_end(gateway, wait_ms) && !local_kill(gateway)))
-        return why_fail(why, AREG_EIO, "cannot end the S3 gateway (pid %d)", (int)gateway.pid);
-    cluster->gateway.process = (struct process){0};
+    if (local_hosts_end_gateway(cluster, wait_ms, why) != AREG_OK)
+        return AREG_EIO;
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (process_is_there(cluster->hosts[i].process))
             ++*ended_count;

@@ -37,6 +37,16 @@ enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct 
                                     int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
 
 /**
+ * Create the pool of the gateway's users, unless it exists. Unless it `spreads`, it is on the first hosts, and the
+ * others stay spare.
+ */
+enum areg_error local_hosts_add_users_pool(const struct local_cluster *cluster, bool spreads, int interrupt_fd,
+                                           char why[LOCAL_WHY_BYTES]) MUST_USE;
+
+/** End the gateway if it runs, and kill it after `wait_ms`. Not saved. AREG_EIO. */
+enum areg_error local_hosts_end_gateway(struct local_cluster *cluster, uint32_t wait_ms,
+                                        char why[LOCAL_WHY_BYTES]) MUST_USE;
+/**
  * End the gateway. Then send SIGTERM to all running hosts, and wait. Hosts still running after `wait_ms` are killed,
  * and counted.
  */
