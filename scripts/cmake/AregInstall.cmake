@@ -22,7 +22,7 @@ if(TARGET aregd)
     execute_process(COMMAND ${CMAKE_COMMAND} -DREADELF=${CMAKE_READELF} -DLIBRARY=${pkgcfg_lib_AREG_ISAL_isal}
                             -DOUTPUT=${generated_dir} -P ${CMAKE_CURRENT_LIST_DIR}/WriteUnits.cmake
                     COMMAND_ERROR_IS_FATAL ANY)
-    foreach(unit aregd.service areg-s3.service areg-backup.service areg-backup.timer)
+    foreach(unit aregd.service areg-s3.service areg-gateway.service areg-backup.service areg-backup.timer)
         set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS configs/systemd/${unit})
         # Below /usr and /usr/local, systemd finds it there.
         install(FILES ${generated_dir}/${unit} DESTINATION lib/systemd/system)

@@ -4,7 +4,7 @@
 # that, and the programs could not start.
 cmake_minimum_required(VERSION 3.25)
 execute_process(COMMAND ${READELF} --dynamic ${LIBRARY} OUTPUT_VARIABLE dynamic_section ERROR_QUIET)
-foreach(unit aregd.service areg-s3.service areg-backup.service areg-backup.timer)
+foreach(unit aregd.service areg-s3.service areg-gateway.service areg-backup.service areg-backup.timer)
     file(READ ${CMAKE_CURRENT_LIST_DIR}/../../configs/systemd/${unit} text)
     if(dynamic_section MATCHES TEXTREL)
         string(REPLACE "MemoryDenyWriteExecute=yes" "# No MemoryDenyWriteExecute=, because ISA-L has text relocations."

@@ -65,7 +65,7 @@ for program in "$prefix"/bin/*; do
 done
 
 # A program's own copy of a public function would misread the structs of a library of another release.
-for program in "$prefix"/bin/{areg,areg-lab,areg-s3}; do
+for program in "$prefix"/bin/{areg,areg-lab,areg-s3,areg-gateway}; do
     if nm --defined-only "$program" | grep ' T areg_'; then
         fail "$program has its own copy of these functions of libareg.so"
     fi
@@ -98,7 +98,7 @@ printf 'point,op,p50_us\n0,read,100\n' >"$work/run/points.csv"
     grep -q "nothing is worse" || fail "areg-lab compare: $(cat "$work/compare.log")"
 
 [[ -x $prefix/bin/areg-s3 ]] || fail "areg-s3 is missing"
-for unit in "$prefix"/lib/systemd/system/{aregd,aregd@,areg-s3}.service; do
+for unit in "$prefix"/lib/systemd/system/{aregd,aregd@,areg-s3,areg-gateway}.service; do
     [[ -f $unit ]] || fail "$unit is missing"
     if command -v systemd-analyze >/dev/null; then
         systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"

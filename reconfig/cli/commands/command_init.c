@@ -36,14 +36,14 @@ static void print_pool(const struct pool *pool)
     printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
 }
 
-static void print_gateway_steps(const struct setup_gateway *gateway, const char *dir)
+static void print_s3_steps(const struct setup_service *s3, const char *dir)
 {
     printf("\nCreate the object pool, start an S3 gateway for this machine, and set the variables of S3 clients:\n"
            "  %s\n",
-           gateway->pool_command);
+           s3->pool_command);
     setup_print_without((const char *const[]){"AREG_S3_METRICS", "AREG_S3_TLS_CERT", "AREG_S3_TLS_KEY", NULL});
-    printf("areg-s3 serve --listen %s --config ", gateway->listen);
-    setup_print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
+    printf("areg-s3 serve --listen %s --config ", s3->listen);
+    setup_print_path(dir, SETUP_GATEWAY_NAME, SETUP_S3_SETTINGS);
     fputs(" --users ", stdout);
     setup_print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
     fputs(" &\n  . ", stdout);
@@ -53,6 +53,42 @@ static void print_gateway_steps(const struct setup_gateway *gateway, const char 
         "To serve other machines, it needs a certificate: see areg-s3 serve --help.");
 }
 
+static void print_gateway_command(const struct setup *setup, const char *dir)
+{
+    setup_print_without(
+        (const char *const[]){"AREG_GATEWAY_METRICS", "AREG_GATEWAY_TLS_CERT", "AREG_GATEWAY_TLS_KEY", NULL});
+    fputs("areg-gateway serve --config ", stdout);
+    setup_print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
+    printf(" --api %s", setup->api.listen);
+    if (setup->s3.is_wanted) {
+        printf(" --s3 %s --pool " SETUP_GATEWAY_POOL " --users ", setup->s3.listen);
+        setup_print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
+    }
+    puts(" &");
+}
+
+static void print_api_steps(const struct setup *setup, const char *dir)
+{
+    printf(
+        "\nCreate the gateway's pool%s and first user, start it for this machine, and set the variables of clients:\n",
+        setup->s3.is_wanted ? "s" : "");
+    if (setup->s3.is_wanted)
+        printf("  %s\n", setup->s3.pool_command);
+    printf("  %s\n  export AREG_GATEWAY_USERS_KEY=", setup->api.pool_command);
+    setup_print_path(dir, SETUP_GATEWAY_NAME, USERS_KEY_NAME);
+    printf("\n  export AREG_URL=%s $(areg-gateway user add " API_USER_NAME " --admin | grep AREG_TOKEN=)\n",
+           setup->api.endpoint);
+    print_gateway_command(setup, dir);
+    if (setup->s3.is_wanted) {
+        fputs("  . ", stdout);
+        setup_print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_VARIABLES);
+        putchar('\n');
+    }
+    puts("\nFor a service, copy the gateway's files to /etc/areg/ on any machine, and enable the unit areg-gateway "
+         "there.\n"
+         "To serve other machines, it needs a certificate: see areg-gateway serve --help.");
+}
+
 static void print_steps(const struct setup *setup, const char *dir)
 {
     const struct cluster *cluster = &setup->cluster;
@@ -60,8 +96,10 @@ static void print_steps(const struct setup *setup, const char *dir)
            cluster->host_count == 1 ? "" : "s");
     for (unsigned i = 0; i < cluster->pool_count; i++)
         print_pool(&cluster->pools[i]);
-    if (setup->has_gateway)
-        print_pool(&setup->gateway.pool);
+    if (setup->s3.is_wanted)
+        print_pool(&setup->s3.pool);
+    if (setup->api.is_wanted)
+        print_pool(&setup->api.pool);
     char hint[ADVICE_HINT_BYTES];
     if (advise_more_tolerance(cluster->pools[0].code, hint))
         printf("  %s: see init --code\n", hint);
@@ -93,8 +131,10 @@ static void print_steps(const struct setup *setup, const char *dir)
                                      : "\nThe pool begins on some of the hosts. Spread it over all:");
     for (unsigned i = 0; i < cluster->pool_count && needs_spreading(setup); i++)
         printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
-    if (setup->has_gateway)
-        print_gateway_steps(&setup->gateway, dir);
+    if (setup->api.is_wanted)
+        print_api_steps(setup, dir);
+    else if (setup->s3.is_wanted)
+        print_s3_steps(&setup->s3, dir);
 }
 
 /* Whether a shard can have its n members with no more in one rack than the code tolerates. */
@@ -182,14 +222,26 @@ static void print_path_json(struct json_writer *json, const char *name, const ch
     json_text(json, name, path);
 }
 
-static void print_gateway_json(struct json_writer *json, const struct setup_gateway *gateway, const char *dir)
+static void print_s3_json(struct json_writer *json, const struct setup *setup, const char *dir)
 {
     json_begin_object(json, "s3");
-    json_string(json, "pool", gateway->pool.name);
-    json_string(json, "endpoint", gateway->endpoint);
-    print_path_json(json, "settings", dir, SETUP_GATEWAY_NAME "/" SETUP_GATEWAY_SETTINGS);
+    json_string(json, "pool", setup->s3.pool.name);
+    json_string(json, "endpoint", setup->s3.endpoint);
+    print_path_json(json, "settings", dir,
+                    setup->api.is_wanted ? SETUP_GATEWAY_NAME "/" SETUP_GATEWAY_SETTINGS
+                                         : SETUP_GATEWAY_NAME "/" SETUP_S3_SETTINGS);
     print_path_json(json, "users", dir, SETUP_GATEWAY_NAME "/" S3_USERS_NAME);
     print_path_json(json, "variables", dir, SETUP_ADMIN_NAME "/" SETUP_ADMIN_VARIABLES);
+    json_end_object(json);
+}
+
+static void print_api_json(struct json_writer *json, const struct setup_service *api, const char *dir)
+{
+    json_begin_object(json, "api");
+    json_string(json, "users_pool", api->pool.name);
+    json_string(json, "url", api->endpoint);
+    print_path_json(json, "settings", dir, SETUP_GATEWAY_NAME "/" SETUP_GATEWAY_SETTINGS);
+    print_path_json(json, "users_key", dir, SETUP_GATEWAY_NAME "/" USERS_KEY_NAME);
     json_end_object(json);
 }
 
@@ -214,11 +266,15 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         snprintf(command, sizeof command, SPREAD_FORMAT, cluster->pools[i].name);
         json_string(&json, NULL, command);
     }
-    if (setup->has_gateway)
-        json_string(&json, NULL, setup->gateway.pool_command);
+    if (setup->s3.is_wanted)
+        json_string(&json, NULL, setup->s3.pool_command);
+    if (setup->api.is_wanted)
+        json_string(&json, NULL, setup->api.pool_command);
     json_end_array(&json);
-    if (setup->has_gateway)
-        print_gateway_json(&json, &setup->gateway, dir);
+    if (setup->s3.is_wanted)
+        print_s3_json(&json, setup, dir);
+    if (setup->api.is_wanted)
+        print_api_json(&json, &setup->api, dir);
     json_end_document(&json);
 }
 
@@ -257,8 +313,8 @@ static enum exit_code run_init(struct call *call)
     uint64_t shard_count = 0;
     const struct flag flags[] = {
         {"transactional", 0, FLAG_SWITCH, &wish.is_transactional, NULL, "one transactional pool for all keys", 0, 0},
-        {"s3", 0, FLAG_SWITCH, &wish.has_gateway, NULL, "also prepare an S3 gateway, with its key and first user", 0,
-         0},
+        {"s3", 0, FLAG_SWITCH, &wish.has_s3, NULL, "also prepare an S3 gateway, with its key and first user", 0, 0},
+        {"api", 0, FLAG_SWITCH, &wish.has_api, NULL, "also prepare a gateway with the HTTP API", 0, 0},
         {"code", 0, FLAG_TEXT, &wish.code, "CODE",
          "the code, for at most as many hosts as are given (default: see above)", 0, 0},
         {"output", 'o', FLAG_TEXT, &output, "DIR", "the directory to create (default: ./" DIR_DEFAULT ")", 0, 0},
@@ -315,6 +371,9 @@ const struct command command_init = {
         "and its first user, \"admin\". The last commands create that pool, start a gateway on this machine, and\n"
         "read admin/s3.sh, which sets the variables of AWS clients and of the rclone remote \"areg\". Older AWS\n"
         "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
+        "With --api, that folder is for areg-gateway, which serves the HTTP API, and with --s3 also S3. Its key may\n"
+        "write in all pools, and users.secret seals its users. The last commands create their pool \"users\" and\n"
+        "the admin \"root\", and set AREG_URL and AREG_TOKEN.\n\n"
         "With --disks, each HOST is a machine, whose hosts take consecutive ports, and the ids ID-1, ID-2, ... if\n"
         "an ID is given. The service aregd@ID runs each, with its data in DISK/areg. DISK must be mounted.\n"
         "From three machines on, the default code counts machines instead of hosts. With --disks or --auto-rebuild,\n"

@@ -1,5 +1,6 @@
 #include "reconfig/cli/keys/setup.h"
 
+#include "client/cli/s3_login.h"
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
 #include "core/cli/cluster_file.h"
@@ -18,7 +19,8 @@
 #define METRICS_PORT_DEFAULT "9600"
 #define NAME_RULE "use 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit"
 
-enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX, GATEWAY_PORT_DEFAULT = 7680 };
+enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX };
+enum { S3_PORT_DEFAULT = 7680, API_PORT_DEFAULT = 7690 };
 
 _Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
 
@@ -457,30 +459,38 @@ static bool is_local_port_taken(const struct setup *setup, unsigned long port)
     return false;
 }
 
-static enum areg_error add_gateway(struct setup *setup, char why[WHY_TEXT_BYTES])
+/* `service->pool` has its name, kind and number of shards. Returns the port: the first free one from `port` on. */
+static uint16_t add_service(const struct setup *setup, struct setup_service *service, uint16_t port)
+{
+    while (is_local_port_taken(setup, port))
+        port++;
+    service->is_wanted = true;
+    snprintf(service->listen, sizeof service->listen, "127.0.0.1:%u", port);
+    snprintf(service->endpoint, sizeof service->endpoint, "http://127.0.0.1:%u", port);
+    struct pool *pool = &service->pool;
+    pool->code = deciding_code(setup->cluster.pools[0].code);
+    /* As in the cluster file, the code may tolerate no failure. */
+    char code[CODE_TEXT_BYTES];
+    snprintf(service->pool_command, sizeof service->pool_command,
+             "areg-reconfig pool create %.8s --%s --code %s --shards %u%s", pool->name, pool_kind_name(pool->kind),
+             code_print(pool->code, code), pool->shard_count, code_tolerance(pool->code) == 0 ? " --force" : "");
+    return port;
+}
+
+static enum areg_error add_gateway(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
 {
     const struct cluster *cluster = &setup->cluster;
-    struct setup_gateway *gateway = &setup->gateway;
     for (unsigned i = 0; i < cluster->host_count; i++)
         if (strcmp(cluster->hosts[i].id.text, SETUP_GATEWAY_NAME) == 0)
             return why_fail(why, AREG_EINVAL,
-                            "with --s3, the name " SETUP_GATEWAY_NAME " is taken; give the host another id");
-    uint16_t port = GATEWAY_PORT_DEFAULT;
-    while (is_local_port_taken(setup, port))
-        port++;
-    snprintf(gateway->listen, sizeof gateway->listen, "127.0.0.1:%u", port);
-    snprintf(gateway->endpoint, sizeof gateway->endpoint, "http://%s", gateway->listen);
-    gateway->pool = (struct pool){.name = SETUP_GATEWAY_POOL,
-                                  .kind = POOL_OBJECTS,
-                                  .code = deciding_code(cluster->pools[0].code),
-                                  .shard_count = cluster->pools[0].shard_count};
-    /* As in the cluster file, the code may tolerate no failure. */
-    char code[CODE_TEXT_BYTES];
-    snprintf(gateway->pool_command, sizeof gateway->pool_command,
-             "areg-reconfig pool create " SETUP_GATEWAY_POOL " --objects --code %s --shards %u%s",
-             code_print(gateway->pool.code, code), gateway->pool.shard_count,
-             code_tolerance(gateway->pool.code) == 0 ? " --force" : "");
-    setup->has_gateway = true;
+                            "with --%s, the name " SETUP_GATEWAY_NAME " is taken; give the host another id",
+                            wish->has_s3 ? "s3" : "api");
+    setup->s3.pool =
+        (struct pool){.name = SETUP_GATEWAY_POOL, .kind = POOL_OBJECTS, .shard_count = cluster->pools[0].shard_count};
+    setup->api.pool = (struct pool){.name = USERS_POOL_NAME, .kind = POOL_TRANSACTIONAL, .shard_count = 1};
+    const uint16_t s3_port = wish->has_s3 ? add_service(setup, &setup->s3, S3_PORT_DEFAULT) : 0;
+    if (wish->has_api)
+        add_service(setup, &setup->api, s3_port < API_PORT_DEFAULT ? API_PORT_DEFAULT : (uint16_t)(s3_port + 1));
     return AREG_OK;
 }
 
@@ -525,7 +535,7 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
         (disks.count > 0 && multiply_hosts(setup, &disks, why)) ||
         choose_code(code_text, cluster->host_count, disks.count, &code, why) || add_pools(cluster, wish, code, why) ||
         place_hosts(setup, 0, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
-        (wish->has_gateway && add_gateway(setup, why)))
+        ((wish->has_s3 || wish->has_api) && add_gateway(setup, wish, why)))
         return AREG_EINVAL;
     const enum areg_error error = cluster_settle(cluster, why);
     if (error == AREG_ENOMEM)

@@ -13,7 +13,7 @@
 
 /** The admin's name in the allow-list, and that of its folder. */
 #define SETUP_ADMIN_NAME "admin"
-/** The same for the S3 gateway. */
+/** The same for the gateway. */
 #define SETUP_GATEWAY_NAME "gateway"
 /** The gateway's pool, which its systemd unit names, too. */
 #define SETUP_GATEWAY_POOL "s3"
@@ -34,7 +34,8 @@ struct setup_wish {
     const char *metrics;
     const char *auto_rebuild; /* the time, for the first map */
     bool is_transactional;    /* one transactional pool, instead of a plain one and "meta" */
-    bool has_gateway;
+    bool has_s3;
+    bool has_api;
 };
 
 struct setup_host {
@@ -45,20 +46,24 @@ struct setup_host {
     char metrics[ADDRESS_BYTES_MAX + 1]; /* HOST:PORT; "": none */
 };
 
-/** The first gateway runs on the admin's machine, and serves only that: for other machines it needs a certificate. */
-struct setup_gateway {
+/**
+ * S3 or the HTTP API of the first gateway. That runs on the admin's machine, and serves only that: for other machines
+ * it needs a certificate.
+ */
+struct setup_service {
+    bool is_wanted;
     char listen[sizeof "127.0.0.1:65535"];
     char endpoint[sizeof "http://127.0.0.1:65535"];
-    struct pool pool;       /* only its name, kind, code and number of shards */
-    char pool_command[128]; /* creates the pool, because a cluster file cannot list an object pool */
+    struct pool pool;       /* of the objects, or of the users; only its name, kind, code and number of shards */
+    char pool_command[128]; /* creates the pool, because a cluster file lists only pools that are chosen by prefix */
 };
 
 struct setup {
     struct cluster cluster;                  /* settled */
     struct setup_host hosts[HOST_COUNT_MAX]; /* in the order of the cluster's hosts */
     const char *data;                        /* of the wish */
-    bool has_gateway;
-    struct setup_gateway gateway;
+    struct setup_service s3;
+    struct setup_service api;
     bool founds_map;          /* the hosts do, and spread the pools */
     const char *auto_rebuild; /* of the wish */
     /* Only for later hosts, which are the last ones of `cluster`. That has only hosts then. */

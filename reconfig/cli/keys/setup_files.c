@@ -1,6 +1,7 @@
 #include "reconfig/cli/keys/setup_files.h"
 
 #include "client/cli/s3_login.h"
+#include "client/lib/value_keys.h"
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/base/time_units.h"
@@ -26,7 +27,8 @@
 
 #define GENESIS_NAME "genesis.conf"
 #define ADMIN_KEY_NAME SETUP_ADMIN_NAME ".secret"
-#define GATEWAY_KEY_NAME "s3-client.secret"
+#define S3_KEY_NAME "s3-client.secret"
+#define GATEWAY_KEY_NAME "gateway.secret"
 #define SERVICE_DATA "/var/lib/areg/data"
 
 /* What the draft's suffix, a folder and a file add to the directory's path. */
@@ -141,10 +143,16 @@ static bool print_gateway_settings(FILE *to, const struct draft *draft, unsigned
 {
     (void)owner;
     const struct setup *setup = draft->setup;
-    fprintf(to, "# The S3 gateways of the cluster %s. Before the first one starts, the admin runs:\n#   %s\n",
-            setup->cluster.name, setup->gateway.pool_command);
-    client_file_print(to, draft->seeds, setup->cluster.host_count, GATEWAY_KEY_NAME);
-    fputs("pool = \"" SETUP_GATEWAY_POOL "\";\n", to);
+    fprintf(to, "# The gateways of the cluster %s. Before the first one starts, the admin runs:\n",
+            setup->cluster.name);
+    if (setup->s3.is_wanted)
+        fprintf(to, "#   %s\n", setup->s3.pool_command);
+    if (setup->api.is_wanted)
+        fprintf(to, "#   %s\n", setup->api.pool_command);
+    client_file_print(to, draft->seeds, setup->cluster.host_count,
+                      setup->api.is_wanted ? GATEWAY_KEY_NAME : S3_KEY_NAME);
+    if (!setup->api.is_wanted)
+        fputs("pool = \"" SETUP_GATEWAY_POOL "\";\n", to);
     return true;
 }
 
@@ -174,10 +182,16 @@ static const struct folder admin_folder = {
     .key_name = ADMIN_KEY_NAME,
     .files = {{SETUP_ADMIN_SETTINGS, print_admin_settings}},
 };
-static const struct folder gateway_folder = {
+static const struct folder s3_folder = {
     .name = SETUP_GATEWAY_NAME,
     .role = ROLE_WRITE,
     .pool = SETUP_GATEWAY_POOL,
+    .key_name = S3_KEY_NAME,
+    .files = {{SETUP_S3_SETTINGS, print_gateway_settings}},
+};
+static const struct folder gateway_folder = {
+    .name = SETUP_GATEWAY_NAME,
+    .role = ROLE_WRITE,
     .key_name = GATEWAY_KEY_NAME,
     .files = {{SETUP_GATEWAY_SETTINGS, print_gateway_settings}},
 };
@@ -185,7 +199,9 @@ static const struct folder gateway_folder = {
 static const struct folder *folder_of(const struct draft *draft, unsigned owner)
 {
     const unsigned admin = draft->setup->cluster.host_count;
-    return owner < admin ? &host_folder : owner == admin ? &admin_folder : &gateway_folder;
+    if (owner > admin)
+        return draft->setup->api.is_wanted ? &gateway_folder : &s3_folder;
+    return owner < admin ? &host_folder : &admin_folder;
 }
 
 /* ---------------------------------------------------------------- the draft */
@@ -260,7 +276,7 @@ static enum areg_error write_s3_user(const struct draft *draft, char why[WHY_TEX
           ", for AWS clients and as the rclone remote \"areg\". In a shell, run: . FILE\n",
           to);
     const struct s3_variables variables =
-        s3_variables((struct s3_login){draft->setup->gateway.endpoint, keys.access, keys.secret});
+        s3_variables((struct s3_login){draft->setup->s3.endpoint, keys.access, keys.secret});
     for (unsigned i = 0; i < S3_VARIABLE_COUNT; i++)
         variable_print(to, variables.at[i]);
     if (!file_close(to))
@@ -278,16 +294,19 @@ static enum areg_error write_later_host(struct draft *draft, char why[WHY_TEXT_B
 
 static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES])
 {
-    const unsigned owner_count = draft->setup->cluster.host_count + 1 + draft->setup->has_gateway;
+    const struct setup *setup = draft->setup;
+    const unsigned owner_count = setup->cluster.host_count + 1U + (setup->s3.is_wanted || setup->api.is_wanted);
+    char path[PATH_MAX];
     enum areg_error error = AREG_OK;
     for (unsigned owner = 0; owner < owner_count && !error; owner++)
         error = write_key(draft, owner, why);
-    if (!error && draft->setup->has_gateway)
+    if (!error && setup->s3.is_wanted)
         error = write_s3_user(draft, why);
+    if (!error && setup->api.is_wanted)
+        error = value_keys_add(path_of(draft, owner_count - 1, USERS_KEY_NAME, path), why);
     if (!error && allow_create(&draft->allow, draft->records, owner_count, (struct allow_closing){.is_closed = true}))
         return why_fail(why, AREG_ENOMEM, "out of memory");
     for (unsigned owner = 0; owner < owner_count && !error; owner++) {
-        char path[PATH_MAX];
         for (const struct public_file *file = folder_of(draft, owner)->files; file->name && !error; file++)
             error = write_public(draft, owner, file, why);
         secret_file_flush_name(path_of(draft, owner, "", path));

@@ -2,8 +2,9 @@
  * Writes the directory of a new cluster, with new keys:
  *
  *     ID/        for each host: aregd.conf, genesis.conf, allow.conf, host.secret
- *     admin/     client.conf, admin.secret; with a gateway also s3.sh, which sets the variables of S3 clients
- *     gateway/   with a gateway: s3-client.conf, s3-client.secret, s3-users.conf, as its systemd unit names them
+ *     admin/     client.conf, admin.secret; with S3 also s3.sh, which sets the variables of S3 clients
+ *     gateway/   as the systemd units name them. For S3 alone: s3-client.conf, s3-client.secret, s3-users.conf.
+ *                For the API: gateway.conf, gateway.secret, users.secret; with S3 also s3-users.conf
  *
  * The files name each other by relative paths, so each folder can be copied anywhere.
  */
@@ -21,7 +22,8 @@
 #define SETUP_ALLOW_FILE "allow.conf"
 #define SETUP_ADMIN_SETTINGS "client.conf"
 #define SETUP_ADMIN_VARIABLES "s3.sh"
-#define SETUP_GATEWAY_SETTINGS "s3-client.conf"
+#define SETUP_S3_SETTINGS "s3-client.conf"
+#define SETUP_GATEWAY_SETTINGS "gateway.conf"
 
 /**
  * Create `dir`, or replace it if it is empty. It appears whole or not at all: after an error, nothing is left. `path`
