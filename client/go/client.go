@@ -2,7 +2,8 @@
 //
 // Keys are strings of any bytes. A [Client] fails over between its gateways, and
 // repeats a request only if that is safe. If a write fails with [ErrUnknown], it
-// may take effect now, later or never. Any other error means that it had no effect.
+// may take effect now, later or never. Any other error means that it had no effect,
+// except as noted at [Client.FencedGet] and [MaxAttempts].
 package areg
 
 import (

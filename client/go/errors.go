@@ -3,7 +3,6 @@ package areg
 import "errors"
 
 // A Code is the name of an error. Test for one with [errors.Is].
-// Every code except [ErrUnknown] means that the call had no effect.
 type Code string
 
 // The errors of the HTTP API, and ErrLost.

@@ -42,6 +42,7 @@ func Partitions(count int) Option { return Option{"partitions", count} }
 func OrderKey(key string) Option { return Option{"order_key", key} }
 
 // MaxAttempts sets a job aside as dead after this many attempts.
+// A take may do so and then fail with [ErrNotFound].
 func MaxAttempts(count int) Option { return Option{"max_attempts", count} }
 
 // Request commits a transaction at most once, and stores its reply under this key.

@@ -106,8 +106,8 @@ func (c *Client) List(ctx context.Context, prefix string, visit func(Entry) erro
 	}
 }
 
-// FencedGet reads a fenced register, which refuses smaller tokens from then on.
-// Readers without a lock pass the token 0.
+// FencedGet reads a fenced register, which refuses smaller tokens from then on,
+// also after [ErrNotFound]. Readers without a lock pass the token 0.
 func (c *Client) FencedGet(ctx context.Context, key string, token uint64) ([]byte, error) {
 	r := newRequest(reads, "fenced/get", nil, nil, Option{"key", key})
 	if token != 0 {
