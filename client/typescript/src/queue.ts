@@ -17,13 +17,13 @@ export interface ListedJob {
   id: bigint;
   state: "waiting" | "taken" | "delayed" | "dead";
   attempt: number;
-  /** Milliseconds until its lease or delay ends. */
-  left: number;
+  /** Milliseconds until its lease or delay ends. A dead job has none. */
+  left?: number;
   value: Buffer;
 }
 
 type JobJson = WithBytes<"value"> & { id: string; attempt: number };
-type ListedJson = JobJson & { state: ListedJob["state"]; left_ms: number };
+type ListedJson = JobJson & { state: ListedJob["state"]; left_ms?: number | null };
 
 export class Job extends Lease {
   constructor(grant: Grant, readonly id: bigint, readonly attempt: number, readonly value: Buffer) {
@@ -73,8 +73,8 @@ export class Queue {
   async jobs(options: CallOptions & { limit?: number } = {}): Promise<{ jobs: ListedJob[]; more: boolean }> {
     const call = { kind: "read", route: "queue/jobs", query: { key: this.key, limit: options.limit } } as const;
     const page = await this.#gateways.json<{ jobs: ListedJson[]; more: boolean }>(call, options);
-    const jobs = page.jobs.map((job) => (
-      { id: BigInt(job.id), state: job.state, attempt: job.attempt, left: job.left_ms, value: bytes(job, "value") }));
+    const jobs = page.jobs.map(({ id, state, attempt, left_ms, ...json }) =>
+      ({ id: BigInt(id), state, attempt, left: left_ms ?? undefined, value: bytes(json, "value") }));
     return { jobs, more: page.more };
   }
 

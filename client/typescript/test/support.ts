@@ -17,9 +17,18 @@ export const [first, second] = variable("AREG_URL").split(",") as [string, strin
 export const refusing = variable("AREG_TEST_REFUSING_URL");
 export const client = new Client();
 
+// A failed test may leave a watch or a lease open. Its report must still arrive.
+const watchdog = setTimeout(() => {
+  console.error("something keeps the process alive");
+  process.exit(1);
+}, 40_000).unref();
+
 /** A test with a deadline, and a key or prefix that no other test uses. */
 export function check(claim: string, body: (key: string, context: TestContext) => Promise<void> | void): void {
-  test(claim, { timeout: 30_000 }, (context) => body(`${randomUUID()}/`, context));
+  test(claim, { timeout: 30_000 }, (context) => {
+    watchdog.refresh();
+    return body(`${randomUUID()}/`, context);
+  });
 }
 
 export async function fails(code: ErrorCode, call: Promise<unknown>): Promise<AregError> {
@@ -87,7 +96,10 @@ export class Proxy {
     const proxy = new Proxy();
     await once(proxy.#server.listen(0, "127.0.0.1"), "listening");
     proxy.url = `http://127.0.0.1:${(proxy.#server.address() as AddressInfo).port}`;
-    context.after(() => proxy.#server.close().closeAllConnections());
+    context.after(() => {
+      proxy.#server.close();
+      proxy.cutConnections();
+    });
     return proxy;
   }
 
