@@ -495,6 +495,8 @@ void exchange_end_body(struct exchange *exchange)
     exchange->state = EXCHANGE_WORKING;
     restart_deadline(exchange);
     if (exchange->target.route->body == BODY_JSON) {
+        if (!exchange->body && exchange->target.route->begin != begin_user_add)
+            fields_fail(&fields, AREG_EINVAL, "this request needs a body of JSON");
         const struct slice text =
             exchange->body ? slice_borrow(exchange->body, exchange->body_bytes) : slice_of_text("{}");
         exchange->document = fields_parse(&fields, text, JSON_ITEM_COUNT_MAX);

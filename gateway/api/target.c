@@ -77,6 +77,8 @@ static void read_base(struct fields *fields, const char *name, struct slice valu
 
 static void read_tags(struct fields *fields, const char *list, struct target *target)
 {
+    if (list[0] && (list[0] == ',' || strstr(list, ",,") || list[strlen(list) - 1] == ','))
+        fields_fail(fields, AREG_EINVAL, "tags takes numbers with one comma between them, like 1,2");
     for (struct slice item; !fields->error && list_next(&list, ',', &item);) {
         char text[32];
         if (target->tag_count == AREG_LOG_TAGS_MAX)

@@ -6,7 +6,7 @@
 #include "gateway/api/exchange.h"
 
 enum {
-    READ_COUNT_MAX = 16, /* at once, so that the limit on bytes is soon noticed */
+    READ_COUNT_MAX = 4, /* at once, since their memory counts only when all have arrived */
     READ_BYTES_MAX = 16 << 20,
 };
 
