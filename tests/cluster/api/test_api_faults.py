@@ -130,7 +130,7 @@ class System:
         for gateway in self.gateways:
             gateway.kill()
         del self.direct[key]
-        self.wait_for_outcome("info" if self.has_nginx else "fail")  # A 502 does not tell whether a gateway was reached.
+        self.wait_for_outcome("info" if self.has_nginx else "fail")  # A 502 may come after a write.
         for gateway in self.gateways:
             gateway.start()
         self.wait_for_watches(key, None)
