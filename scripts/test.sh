@@ -67,7 +67,8 @@ if ((${#presets[@]} == 0)); then
     [[ $mode != all && $mode != full ]] || presets+=(asan tsan)
 fi
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
-[[ $mode != full && $mode != secure ]] || targets[tsan]+=" areg areg-gateway areg-lab areg-reconfig areg-s3 aregd disk_layer"
+[[ $mode != full && $mode != secure ]] ||
+    targets[tsan]+=" areg areg-gateway areg-lab areg-reconfig areg-s3 aregd disk_layer"
 logs=build
 [[ $mode != full ]] || logs=build/full
 # Most tests with clusters wait more than they compute; see tests/tiers.cmake. More than this would crowd one disk.

@@ -177,8 +177,10 @@ void exchange_answer_error(struct exchange *exchange)
         exchange->outcome = OUTCOME_UNKNOWN;
     if (error == AREG_EINVAL)
         pools_doubt(&exchange->loop->pools, exchange->pool);
+    const enum areg_call_kind kind = exchange->target.route->kind;
     const bool has_tag =
-        exchange->target.route->kind <= AREG_CALL_STAT && (error == AREG_ESTALE || error == AREG_ENOTFOUND);
+        (kind == AREG_CALL_GET || kind == AREG_CALL_STAT || kind == AREG_CALL_PUT || kind == AREG_CALL_DEL) &&
+        (error == AREG_ESTALE || error == AREG_ENOTFOUND);
     answer_noted(exchange, has_tag ? &call->tag : NULL);
 }
 

@@ -100,7 +100,7 @@ static bool send_reply(struct exchange *exchange)
     struct MHD_Response *response =
         is_stream
             ? MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK_BYTES, produce_events, exchange, NULL)
-            : MHD_create_response_from_buffer(body.bytes, (void *)(uintptr_t)body.at, MHD_RESPMEM_PERSISTENT);
+            : MHD_create_response_from_iovec(&(struct MHD_IoVec){body.at, body.bytes}, 1, NULL, NULL);
     if (!response)
         return false;
     exchange->loop->gateway->metrics.sent_bytes += body.bytes;

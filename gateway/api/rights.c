@@ -25,7 +25,7 @@ bool rights_allow(const struct account *account, const struct wish *wish, char w
 {
     const struct target *target = wish->target;
     const enum need need = target->route->need;
-    if (text_is(target->pool, wish->users_pool))
+    if (strcmp(target->pool, wish->users_pool) == 0)
         return !why_fail(why, AREG_EACCES, "the pool %s holds the users, so no request can use it", target->pool);
     if (need == NEED_ADMIN)
         return account->is_admin || !why_fail(why, AREG_EACCES, "the user %s is no admin", account->name);

@@ -74,7 +74,6 @@ struct transfer {
 struct request {
     struct gateway *gateway;
     struct connection *connection;
-    char id[17];
     uint64_t begin_ns;
     uint64_t checked_ns; /* by access_check_transfer() */
     struct head head;
@@ -84,6 +83,7 @@ struct request {
     bool only_appends;                  /* it may replace no object, and use only the user's own uploads */
     struct bucket bucket;               /* as it was first read; its id is 0 before */
     char name[AREG_NAME_BYTES_MAX + 1]; /* BUCKET/KEY */
+    char id[17];
     enum s3_error error;
     char detail[256];
     uint64_t failed_ns;
@@ -93,8 +93,8 @@ struct request {
     struct draft body; /* unless it is a stream */
     struct post *post; /* of a form upload */
     struct metadata metadata;
+    const char *acl; /* that it asks for its object; or NULL */
     bool asks_for_encryption;
-    const char *acl;                   /* that it asks for its object; or NULL */
     bool is_public;                    /* its object gets the ACL public-read */
     struct areg_object_info committed; /* only the id, size and time of that object */
 

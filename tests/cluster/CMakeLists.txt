@@ -60,6 +60,20 @@ cluster_test(replace suite NO_SANITIZER SECURE never)
 cluster_more(replace long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(servers long ALONE)
 
+# api/
+cluster_test(api smoke)
+cluster_test(api_cluster suite NO_SANITIZER)
+cluster_test(api_faults suite BUSY NO_SANITIZER)
+cluster_more(api_faults long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_test(api_limits suite NO_SANITIZER SECURE never)
+cluster_more(api_limits long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_test(api_routes suite)
+cluster_test(api_setup suite NO_SANITIZER SECURE never)
+cluster_test(api_users suite THREADS LONG_WITH_SANITIZER)
+cluster_test(go suite NO_SANITIZER SECURE never)
+cluster_test(typescript suite NO_SANITIZER SECURE never)
+cluster_more(typescript long ENVIRONMENT AREG_TEST_SLOW=1)
+
 # backup/
 cluster_test(backup suite NO_SANITIZER)
 cluster_test(backup_files smoke NO_SANITIZER)

@@ -88,7 +88,7 @@ static void finish(struct request *request)
 {
     reply.operation = request->operation ? request->operation->name : "";
     reply.status = request->error ? s3_error_row(request->error).status : request->reply.status;
-    reply.is_trusted = gateway.admission.stranger_count == 0;
+    reply.is_trusted = gateway.admission.of_strangers.weight == 0;
     snprintf(reply.detail, sizeof reply.detail, "%s", request->detail);
     snprintf(reply.body, sizeof reply.body, "%.*s", request->error ? 0 : (int)request->reply.body.bytes,
              request->reply.body.at ? request->reply.body.at : "");
