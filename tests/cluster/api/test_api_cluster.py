@@ -4,6 +4,7 @@ import contextlib
 import copy
 import functools
 import itertools
+import json
 import unittest
 
 import api_harness
@@ -44,11 +45,12 @@ class Hosts(ApiTest):
             while (reply := self.api.post(f"kv/old/{next(numbers)}", bytes(size))).status == 200:
                 pass
             self.assertEqual(reply.expect("full").status, 507)
-        for route in "kv", "queue/push", "log/append", "lease/acquire":
+        for route in "kv", "queue/push", "log/append":
             self.api.post(route, bytes(60_000), key="new").expect("full")
         self.api.post("txn/commit", {"writes": [{"key": key, "value": "v" * 60_000} for key in ("new", "new2")]}
                       ).expect("full")
         self.assertEqual(self.api.get("keys", prefix="new").json()["entries"], [])
+        self.api.post("lease/acquire/leader", b"ann").expect()
         self.api.post("user/delete/leaver").expect()
         self.api.get("me", token=user["token"]).expect("unauthorized")
         self.assertEqual(self.api.get("kv/old/0").expect().body, bytes(200_000))
@@ -85,6 +87,15 @@ class Hosts(ApiTest):
             if reply.status == 503:
                 self.api.get(f"kv/refused/{route}", pool="lone").expect("not_found")
 
+    def test_every_route_works_while_a_host_is_paused(self):
+        self.start(api_harness.new_cluster())
+        self.cluster.pause("s1")
+        for sample in SAMPLES:
+            with self.subTest(route=str(sample)):
+                sample.ask(self.api, key=str(sample), **sample.prepare(self.api, key=str(sample))).expect()
+        self.api.post("txn/commit", {"writes": [{"key": key, "value": "x"} for key in "abc"]}).expect()
+        self.api.get("me", token=self.api.post("user/add/new").json()["token"]).expect()
+
     def test_the_probe_fails_without_a_quorum_also_at_a_gateway_that_starts_then(self):
         self.start(api_harness.new_cluster())
         self.cluster.kill("s2", "s3")
@@ -98,30 +109,86 @@ class Hosts(ApiTest):
             self.api.get("kv/refused", timeout="30s").expect("not_found")
 
 
+class PausedPool(ApiTest):
+    """Writes hang in a pool whose only host is paused, while the users stay available."""
+
+    def setUp(self):
+        self.start(api_harness.new_cluster())
+        create_pool(self.cluster, "lone", "repl:1", "--on", "s3", "--force")
+        self.api.post("kv/before", b"x", pool="lone").expect()
+        self.cluster.pause("s3")
+
+    def begin_writes(self, timeout):
+        """Returns the exchanges by their keys, once the gateway has their whole bodies."""
+        commit = json.dumps({"writes": [{"key": f"hung/{key}", "value": "x"} for key in ("txn/commit", "b", "c")]})
+        bodies = {route: b"x" for route in ("kv", "queue/push", "log/append", "lease/acquire")}
+        before = self.api.metric("received_bytes")
+        writes = {f"hung/{route}": self.begin("POST", f"{route}/hung/{route}", body, pool="lone", timeout=timeout)
+                  for route, body in bodies.items()}
+        writes["hung/txn/commit"] = self.begin("POST", "txn/commit", commit.encode(), pool="lone", timeout=timeout)
+        self.api.await_metric("received_bytes", before + len(bodies) + len(commit))
+        return writes
+
+    def written(self, gateway):
+        page = gateway.get("keys", pool="lone", prefix="hung/", values="true", timeout="30s").json()
+        return {entry["key"] for entry in page["entries"]}
+
+    def test_writes_that_time_out_are_unknown_or_have_no_effect(self):
+        errors = {key: write.reply().headers["Areg-Error"] for key, write in self.begin_writes("300ms").items()}
+        self.assertLessEqual(set(errors.values()), {"unavailable", "unknown"})
+        self.cluster.resume("s3")
+        self.await_success("POST", "kv/after", pool="lone")
+        self.assertEqual({key for key in self.written(self.api) if errors.get(key) == "unavailable"}, set())
+
+    def test_sigterm_lets_running_writes_finish(self):
+        writes = self.begin_writes("1m")
+        with begin(self.api, "GET", "watch/elsewhere") as watch:
+            watch.until_current()
+            self.api.process.terminate()
+            self.assertEqual(watch.last_error(), "unavailable")
+        self.cluster.resume("s3")
+        for write in writes.values():
+            write.reply().expect()
+        self.assertEqual(self.api.process.wait(SECONDS_MAX), 0)
+        self.assertLessEqual(writes.keys(), self.written(self.enterContext(Gateway(self.users))))
+
+    def test_clients_that_hang_up_leave_no_connection_and_no_half_of_a_transaction(self):
+        for write in self.begin_writes("1m").values():
+            write.close()
+        self.cluster.resume("s3")
+        self.api.await_metric("connections", 0)
+        self.assertIn(len(self.written(self.api) & {"hung/txn/commit", "hung/b", "hung/c"}), (0, 3))
+        self.api.post("kv/hung/b", pool="lone").expect()
+
+
 class Changes(ApiTest):
     def setUp(self):
         self.start(api_harness.new_cluster())
 
-    def test_requests_locks_and_streams_go_on_while_the_code_changes(self):
+    def test_requests_locks_and_streams_go_on_while_codes_change_and_all_hosts_are_replaced(self):
         lock = self.api.post("lock/acquire/lock", lease="1h").json()["token"]
         watch, follower = self.begin("GET", "watch/last"), self.begin("GET", "log/follow/counts")
         waiter = self.begin("POST", "lock/acquire/lock", wait="10m")
         watch.until_current()
         await_waiting(self.api, 3)
         count = 0
-        for pool in "default", "users":
-            change = self.cluster.reconfig_begin("pool", "set", pool, "--code", "ec:2+1")
+        changes = [("pool", "set", pool, "--code", "ec:2+1") for pool in ("default", "users")]
+        changes += [("apply", "replace", old, new)
+                    for old, new in zip(["s1", "s2", "s3"], self.cluster.add_hosts("s4", "s5", "s6"))]
+        for words in changes:
+            change = self.cluster.reconfig_begin(*words)
             while change.poll() is None:
                 count += 1
                 self.assertEqual(self.api.post("counter/count", timeout="30s").json()["count"], str(count))
                 self.api.post("log/append/counts", str(count), timeout="30s").expect()
                 self.assertEqual(follower.event()[1]["value"], str(count))
             must(harness.finish(change, SECONDS_MAX))
+        self.cluster.kill("s1", "s2", "s3")
         self.api.post("kv/last", b"x").expect()
         self.assertEqual(watch.event()[1]["value"], "x")
         self.api.post(f"lock/release/lock?token={lock}").expect()
         self.assertGreater(int(waiter.reply().json()["token"]), int(lock))
-        self.api.get("me", token=self.users.add("late")["token"]).expect()
+        self.api.get("me", token=self.api.post("user/add/late").json()["token"]).expect()
 
     def test_a_deleted_pool_ends_its_streams_and_a_new_pool_of_its_name_is_served(self):
         self.api.get("kv/a", pool="brief").expect("invalid")

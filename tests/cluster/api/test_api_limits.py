@@ -255,6 +255,13 @@ class LargeValues(WithinMemory):
             self.api.post("kv", self.data, **key).expect()
         self.api.post("txn/read", {"keys": keys}).expect("too_big")
 
+    def test_a_watch_of_a_prefix_sends_more_than_fits_into_the_memory(self):
+        keys = [f"catalog/{number:02}" for number in range(self.count * 8)]
+        for key in keys:
+            self.api.post("kv", b"v" * 2 * MIB, key=key).expect()
+        watch = self.begin("GET", "watch", prefix="catalog/")
+        self.assertCountEqual([watch.event()[1]["key"] for _ in keys], keys)
+
     def test_a_watch_whose_client_stalls_ends_with_the_last_value(self):
         watch = self.begin("GET", "watch/busy")
         watch.until_current()

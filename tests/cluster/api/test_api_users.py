@@ -185,7 +185,8 @@ class Rights(unittest.TestCase):
         rights = [{"access": "write", "pool": pool} for pool in ("objects", "users")]
         greedy = self.api.post("user/add/greedy", {"rights": rights}).json()["token"]
         refusals = [(kind.token, pool, "denied") for kind in self.kinds[3:8] for pool in ("users", "objects")]
-        refusals += [(token, *case) for token in (None, greedy) for case in [("users", "denied"), ("objects", "invalid")]]
+        for token in None, greedy:
+            refusals += [(token, "users", "denied"), (token, "objects", "invalid")]
         refusals += [(None, pool, "invalid") for pool in ("users\0", "users\0x", "users ", "Users", "users/")]
         before = listed(shared_users())
         for token, pool, error in refusals:
@@ -322,7 +323,7 @@ class Revocation(unittest.TestCase):
             def open_as(user, *request, **options):
                 return self.enterContext(begin(gateway, *request, token=user["token"], **options))
 
-            streams += [open_as(old, "GET", f"{route}/leaver/key") for route in ("watch", "log/follow")]
+            streams += [open_as(old, "GET", f"{route}/leaver/{route}") for route in ("watch", "log/follow")]
             waits += [open_as(old, "POST", route, wait="10m")
                       for route in ("queue/take/leaver/jobs", "lock/acquire/leaver/lock")]
             kept.append(open_as(new, "GET", "watch/leaver/kept"))
@@ -336,11 +337,14 @@ class Revocation(unittest.TestCase):
         must(self.users.run("revoke", "leaver", old["access_key"]))
         pass_a_second()
         for gateway in self.gateways:
-            gateway.get("me", token=old["token"]).expect("unauthorized")
+            gateway.get("kv/leaver/key", token=old["token"]).expect("unauthorized")
             s3_harness.Client(gateway, old).get("leaver").expect(403)
-        self.gateways[0].post("queue/push/leaver/jobs", b"job").expect()
+        for route in "kv/leaver/watch", "log/append/leaver/log/follow", "queue/push/leaver/jobs":
+            self.gateways[0].post(route, b"too late").expect()
         tag = self.gateways[0].post("kv/leaver/kept", b"x").json()["tag"]
-        self.assertEqual([stream.last_error() for stream in streams], ["unauthorized"] * 4)
+        for stream in streams:
+            events = [(name, data.get("error")) for name, data in iter(stream.event, None) if name != "current"]
+            self.assertEqual(events, [("error", "unauthorized")])
         for wait in waits:
             wait.reply().expect("unauthorized")
         for download in downloads:
@@ -367,12 +371,12 @@ class Revocation(unittest.TestCase):
 
     def test_a_gateway_that_was_paused_refuses_a_key_that_was_revoked_meanwhile(self):
         first, second = self.gateways
-        user = first.post("user/add/sleeper", {}).json()
+        user = first.post("user/add/sleeper", {"admin": True}).json()
         await_status(second, user, 200)
         second.pause()
         first.post("user/delete/sleeper").expect()
         pass_a_second()
-        with begin(second, "GET", "me", token=user["token"]) as exchange:
+        with begin(second, "GET", "kv/a", token=user["token"]) as exchange:
             second.resume()
             self.assertIn(exchange.reply().status, (401, 503))
 
