@@ -216,6 +216,17 @@ class Changes(ApiTest):
             self.api.post("kv/a", b"x", pool=pool).expect()
         self.assertEqual(watch.event()[1]["value"], "x")
 
+    def test_bad_requests_to_a_pool_leave_its_streams_and_other_requests_alone(self):
+        create_pool(self.cluster, "shared")
+        self.api.post("kv/text", b"text", pool="shared").expect()
+        watches = []
+        for _ in range(70):  # more than a hub has room for pools
+            watches.append(self.begin("GET", "watch/a", pool="shared"))
+            watches[-1].until_current()
+            self.api.post("counter/text", pool="shared").expect("invalid")
+        self.api.post("kv/a", b"x", pool="shared").expect()
+        self.assertEqual({watch.event()[1]["value"] for watch in watches}, {"x"})
+
     def test_a_running_gateway_finds_the_users_again_after_their_pool_is_restored(self):
         export = self.cluster.dir / "users.areg"
         must(self.cluster.areg("export", "--pool", "users", "-o", export))

@@ -249,11 +249,15 @@ class LargeValues(WithinMemory):
         self.api.await_metric("connections|areg_s3_reserved_bytes", 0)
         self.api.get("kv/unsent").expect("not_found")
 
-    def test_a_transaction_reads_at_most_16_mib(self):
+    def test_transactions_read_at_most_16_mib(self):
         keys = [{"key": f"many/{number}"} for number in range(self.count)]
         for key in keys:
             self.api.post("kv", self.data, **key).expect()
         self.api.post("txn/read", {"keys": keys}).expect("too_big")
+        readers = [self.begin("POST", "txn/read", {"keys": keys[first:] + keys[:first]}, timeout="1m")
+                   for first in range(0, 20, 2)]
+        for reader in readers:
+            reader.reply().expect("too_big")
 
     def test_a_watch_of_a_prefix_sends_more_than_fits_into_the_memory(self):
         keys = [f"catalog/{number:02}" for number in range(self.count * 8)]

@@ -136,6 +136,17 @@ class OpenApi(WithGateway):
                 self.assert_described(sample.method, sample.route, sample.ask(self.api, "", **options), "unauthorized")
                 self.assert_described(sample.method, sample.route, sample.ask(self.api, **options))
 
+    def test_jobs_in_every_state_are_listed_as_described(self):
+        for delay in "0s", "0s", "1h":
+            self.api.post("queue/push/states", b"\xff", delay=delay).expect()
+        self.api.post(f"queue/release/states?token={self.api.post('queue/take/states').json()['token']}").expect()
+        self.api.post("queue/take/states", max_attempts=1, lease="1h").expect()
+        self.api.post("queue/push/states", b"text").expect()
+        reply = self.api.get("queue/jobs/states")
+        self.assert_described("GET", "queue/jobs", reply)
+        self.assertCountEqual([job["state"] for job in reply.json()["jobs"]],
+                              SPEC["components"]["schemas"]["Job"]["properties"]["state"]["enum"])
+
     def test_all_other_routes_take_the_described_bodies_and_reply_as_described(self):
         def ask(method, route, body=None, error=None, **parameters):
             if body:

@@ -268,7 +268,7 @@ class Management(unittest.TestCase):
         for route in "add/web", "rotate/web":
             self.api.post(f"user/{route}").expect("stale")
         for route in "revoke/web?access_key=NOKEY", "set/nobody", "rotate/nobody", "delete/nobody":
-            self.api.post(f"user/{route}").expect("not_found")
+            self.api.post(f"user/{route}", {} if route.startswith("set") else None).expect("not_found")
         for key in first, second:
             self.api.post("kv/web/a", token=key["token"]).expect()
         self.api.post("user/set/web", {"rights": [{"access": "read", "prefix": "web/"}]}).expect()
