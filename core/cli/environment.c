@@ -75,8 +75,9 @@ static const char *const SHAREABLE[] = {"AREG_SEEDS",
                                         "AREG_GATEWAY_LOG_FORMAT",
                                         NULL};
 static const char *const OF_ENTRY_POINT[] = {
-    "AREG_GENESIS_TEXT",  "AREG_SECURITY_SECRET_TEXT", "AREG_SECURITY_ALLOW_TEXT", "AREG_SEEDS_TEXT",
-    "AREG_S3_USERS_TEXT", "AREG_S3_TLS_CERT_TEXT",     "AREG_S3_TLS_KEY_TEXT",     NULL};
+    "AREG_GENESIS_TEXT",           "AREG_SECURITY_SECRET_TEXT",  "AREG_SECURITY_ALLOW_TEXT",  "AREG_SEEDS_TEXT",
+    "AREG_S3_USERS_TEXT",          "AREG_S3_TLS_CERT_TEXT",      "AREG_S3_TLS_KEY_TEXT",      "AREG_GATEWAY_USERS_TEXT",
+    "AREG_GATEWAY_USERS_KEY_TEXT", "AREG_GATEWAY_TLS_CERT_TEXT", "AREG_GATEWAY_TLS_KEY_TEXT", NULL};
 
 /* Patterns of whole entries. */
 static const char *const OF_OTHERS[] = {
