@@ -12,7 +12,7 @@ import unittest
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", SOURCE_DIR / "build/dev/bin"))
-PROGRAMS = "areg areg-reconfig aregd areg-s3 areg-lab"
+PROGRAMS = "areg areg-reconfig aregd areg-gateway areg-s3 areg-lab"
 
 # What is typed, and the line that the shell makes of it. The folder has notes.txt, nook/ and backup.areg.
 COMPLETED = {

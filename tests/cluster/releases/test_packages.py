@@ -20,12 +20,12 @@ import debian
 import harness
 import machines
 from harness import SOURCE_DIR
-from manual.test_readme import commands_on_a_cluster
+from manual.test_readme import boxes, commands_on_a_cluster
 
 PACKAGES = "areg-doc areg-host areg-s3 areg-tools libareg-dev libareg0 python3-areg"
 INSTALL = "apt-get install -qy --no-install-recommends /packages/{}/*.deb"
 FAST_CIPHER = "'^libipsec-mb[0-9]$'" if platform.machine() == "x86_64" else ""
-S3_TOOLS = "openssl rclone"
+S3_TOOLS = "curl openssl rclone"
 HOSTS = ["s1", "s2", "s3", "s4", "s5"]
 MAIN_PID = "$(systemctl show --property MainPID --value aregd)"
 # A system call that a unit forbids would fail unnoticed; with this, it kills the service.
@@ -58,7 +58,7 @@ class Packages(unittest.TestCase):
 
     def tearDown(self) -> None:
         for host in self.hosts:
-            print(host.run("journalctl -u aregd -u areg-s3").stdout.decode())
+            print(host.run("journalctl -u aregd -u areg-s3 -u areg-gateway").stdout.decode())
 
     def await_health(self) -> None:
         harness.wait_until(lambda: self.admin.run("areg-reconfig status").returncode == 0, 120, "a healthy cluster")
@@ -68,7 +68,7 @@ class Packages(unittest.TestCase):
             machine.must(INSTALL.format(1))
         self.assertEqual(self.admin.run("command -v cc gcc make cmake").stdout, b"")
         self.assertEqual(self.admin.must("systemctl is-system-running"), "running")
-        for unit in ("aregd.service", "aregd@s1.service", "areg-s3.service"):
+        for unit in ("aregd.service", "aregd@s1.service", "areg-s3.service", "areg-gateway.service"):
             self.assertEqual(self.admin.run(f"systemctl is-enabled {unit}; true").stdout, b"disabled\n")
             self.assertEqual(self.admin.run(f"systemctl is-active {unit}").stdout, b"inactive\n")
             self.assertEqual(self.admin.must(f"systemd-analyze verify {unit} 2>&1"), "")
@@ -151,6 +151,21 @@ class Packages(unittest.TestCase):
         self.gateway.must("systemctl reload areg-s3")
         harness.wait_until(lambda: self.admin.run(f"{self.rclone} ls :s3:files").returncode == 0, 60, "bob is admitted")
 
+    def serve_the_api(self) -> None:
+        """By the manual, beside areg-s3."""
+        page = (SOURCE_DIR / "docs/operate/deploy.md").read_text().split("# Serve the HTTP API\n")[1]
+        first_user, service, conversion = boxes(page, "sh")[:3]
+        self.admin.must("cd; mkdir -p areg-setup/gateway; cp -p s3-client.* areg-setup/gateway\n" + conversion)
+        self.admin.must("cd; cp -p areg-setup/gateway/* .; for f in cert key; do cp {s3,gateway}-$f.pem; done")
+        self.copy_to_gateway("gateway.conf", "gateway.secret", "users.secret", "gateway-cert.pem", "gateway-key.pem")
+        token = self.admin.must("cd\n" + first_user.replace("areg-gateway serve", "echo $AREG_TOKEN #")).split()[-1]
+        self.gateway.must(STRICT.format("areg-gateway"))
+        self.gateway.must(service)
+        self.gateway.must("systemctl reload areg-gateway")
+        self.assertNotEqual(self.gateway.run("runuser -u areg cat /etc/areg/users.secret").returncode, 0)
+        self.assertEqual(self.admin.must(f"curl -sS --cacert /root/gateway-cert.pem -H 'Authorization: Bearer {token}' "
+                                         f"https://{self.gateway.address}:7690/v1/kv/meta/small"), "from Python")
+
     def check_values(self) -> None:
         self.admin.must("areg get large | cmp - /root/large")
         self.admin.must(f"{self.rclone} cat :s3:files/large | cmp - /root/large")
@@ -224,7 +239,7 @@ class Packages(unittest.TestCase):
         listing = "find /etc/areg /var/lib/areg /disk -type f ! -name '*.example' -printf '%u %m ' -exec md5sum {} ';'"
         for host in self.hosts:
             host.must("apt-get remove -qy areg-host areg-s3")
-            self.assertEqual(host.run("systemctl is-active aregd aregd@s6 areg-s3").stdout, b"inactive\n" * 3)
+            self.assertEqual(host.run("systemctl is-active aregd aregd@s6 areg-{s3,gateway}").stdout, b"inactive\n" * 4)
             before = host.run(listing).stdout.decode()
             self.assertRegex(before, r"(?s)areg 600 .*host\.secret.*areg 600 .*data\.mdb")
             host.must(f"apt-get purge -qy {PACKAGES}")
@@ -253,7 +268,7 @@ class Packages(unittest.TestCase):
         self.run_the_five_minutes()
         self.start_a_cluster()
         self.start_a_gateway()
-        for step in (self.reload_the_gateway, self.back_up, self.rotate_a_key, self.crash_a_host,
+        for step in (self.reload_the_gateway, self.serve_the_api, self.back_up, self.rotate_a_key, self.crash_a_host,
                      self.upgrade_under_load, self.add_and_remove_two_disks, self.purge_and_install_again,
                      self.damage_a_host):
             print(step.__name__, flush=True)
