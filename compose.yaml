@@ -1,4 +1,4 @@
-# Three hosts with the code ec:2+1 and an S3 gateway, on one machine: docs/operate/containers.md.
+# Three hosts with the code ec:2+1 and a gateway for S3 and the HTTP API, on one machine: docs/operate/containers.md.
 #   docker compose up -d
 name: areg
 
@@ -38,7 +38,18 @@ services:
                 echo "Restore it, or start without it: docker compose up -d --no-deps s1 s2 s3 gateway" >&2
                 exit 1
             fi
-            areg-reconfig init -q -o admin/setup --transactional --s3 --code ec:2+1 s1@s1 s2@s2 s3@s3
+            areg-reconfig init -q -o admin/setup --transactional --s3 --api --code ec:2+1 s1@s1 s2@s2 s3@s3
+        fi
+        # Volumes of release 0.3.0 lack the files for the API.
+        if [[ ! -e admin/setup/gateway/gateway.conf ]]; then
+            cd admin/setup/gateway
+            areg-reconfig keygen -q --values users.secret
+            cp -p s3-client.secret gateway.secret
+            sed 's/s3-client/gateway/; /^pool/d' s3-client.conf >draft && sync -f . && mv draft gateway.conf
+            cd /volumes
+        fi
+        if [[ -e gateway/settings && ! -e gateway/settings/gateway.conf ]]; then
+            install -o areg -m 600 admin/setup/gateway/{users.secret,gateway.secret,gateway.conf} gateway/settings
         fi
         for name in s1 s2 s3 gateway; do
             [[ ! -e $$name/settings ]] || continue
@@ -59,11 +70,19 @@ services:
     <<: *host
     volumes: ["s3:/var/lib/areg"]
 
-  # Creates the object pool; exit code 5 means that it exists. It also runs your commands:
+  # Creates the gateway's pools; exit code 5 means that one exists. It also runs your commands:
   #   docker compose run --rm admin areg-reconfig status
   admin:
     <<: *areg
-    command: [sh, -c, "areg-reconfig pool create s3 --objects --code ec:2+1 || test $$? = 5"]
+    command:
+      - sh
+      - -ec
+      - |
+        # In release 0.3.0, this key was limited to the pool s3.
+        old=setup/gateway/s3-client.secret
+        test ! -e $$old || areg-reconfig allow add -q gateway $$old --role write --all
+        areg-reconfig pool create s3 --objects --code ec:2+1 || test $$? = 5
+        areg-reconfig pool create users --transactional --shards 1 --code repl:3 || test $$? = 5
     environment:
       AREG_SEEDS: /var/lib/areg/setup/admin/client.conf
     depends_on: [s1, s2, s3]
@@ -72,17 +91,20 @@ services:
     healthcheck: {disable: true}
     volumes: ["admin:/var/lib/areg"]
 
+  # It also manages the users:
+  #   docker compose exec gateway areg-gateway user add root --admin
   gateway:
     <<: *areg
-    command: [areg-s3, serve]
+    command: [areg-gateway, serve, --s3, "0.0.0.0:7680", --pool, s3]
     environment:
-      AREG_SEEDS: /var/lib/areg/settings/s3-client.conf
-      AREG_S3_USERS: /var/lib/areg/settings/s3-users.conf
-      AREG_S3_PLAIN_HTTP: "true"
+      AREG_SEEDS: /var/lib/areg/settings/gateway.conf
+      AREG_GATEWAY_USERS_KEY: /var/lib/areg/settings/users.secret
+      AREG_GATEWAY_USERS: /var/lib/areg/settings/s3-users.conf
+      AREG_GATEWAY_PLAIN_HTTP: "true"
     depends_on:
       admin: {condition: service_completed_successfully}
     # Without TLS, so only for this machine.
-    ports: ["127.0.0.1:7680:7680"]
+    ports: ["127.0.0.1:7680:7680", "127.0.0.1:7690:7690"]
     restart: unless-stopped
     stop_grace_period: 30s
     volumes: ["gateway:/var/lib/areg"]

@@ -1,4 +1,14 @@
-# Two S3 gateways, at http://areg-s3.areg.svc:7680. They wait in a loop of restarts until the pool s3 exists.
+# Two gateways, with S3 at http://areg-s3.areg.svc:7680, and the HTTP API at http://areg-api.areg.svc:7690. They wait in
+# a loop of restarts until the pools s3 and users exist.
+apiVersion: v1
+kind: Service
+metadata:
+  name: areg-api
+spec:
+  selector: {app.kubernetes.io/name: areg, app.kubernetes.io/component: gateway}
+  ports:
+    - {name: api, port: 7690}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,7 +24,7 @@ metadata:
   name: areg-s3
 spec:
   maxUnavailable: 1
-  # Gateways are not ready without their pool, which must not block a drain.
+  # Gateways are not ready without their pools, which must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: areg, app.kubernetes.io/component: gateway}
@@ -47,13 +57,17 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
             readOnlyRootFilesystem: true
-          args: [areg-s3, serve]
+          args: [areg-gateway, serve, --pool, s3]
           env:
-            - {name: AREG_SEEDS, value: /etc/areg/s3-client.conf}
-            # For HTTPS, put a certificate into the secret, and set AREG_S3_TLS_CERT and AREG_S3_TLS_KEY instead.
-            - {name: AREG_S3_PLAIN_HTTP, value: "true"}
+            - {name: AREG_SEEDS, value: /etc/areg/gateway.conf}
+            - {name: AREG_GATEWAY_S3, value: "0.0.0.0:7680"}
+            - {name: AREG_GATEWAY_USERS_KEY, value: /etc/areg/users.secret}
+            - {name: AREG_GATEWAY_USERS, value: /etc/areg/s3-users.conf}
+            # For HTTPS, put a certificate into the secret, and set AREG_GATEWAY_TLS_CERT and _TLS_KEY instead.
+            - {name: AREG_GATEWAY_PLAIN_HTTP, value: "true"}
           ports:
             - {name: s3, containerPort: 7680}
+            - {name: api, containerPort: 7690}
             - {name: metrics, containerPort: 9600}
           # Nodes route new connections to a stopping pod for a few seconds.
           lifecycle:

@@ -163,8 +163,9 @@ class Container:
 
     def pid(self) -> int:
         """Of its program."""
+        name = "areg-dev" if self.command[0] == "dev" else self.command[0]
         (pid,) = [pid for pid in descendants(self.process.pid)
-                  if pathlib.Path(f"/proc/{pid}/comm").read_text().strip() == self.command[0]]
+                  if pathlib.Path(f"/proc/{pid}/comm").read_text().strip() == name]
         return pid
 
     def wait(self) -> int:

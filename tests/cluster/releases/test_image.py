@@ -10,8 +10,10 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
+import time
 import unittest
 from typing import Any
 
@@ -24,6 +26,11 @@ from manual.test_readme import boxes
 
 MANUAL = (SOURCE_DIR / "docs/operate/containers.md").read_text()
 USER = 7600
+# What an application does with the variables of its container.
+APPLICATION = """curl -fsS -H "Authorization: Bearer $AREG_TOKEN" -X POST "$AREG_URL/v1/counter/shop/orders"
+curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \\
+    --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -X PUT "$AWS_ENDPOINT_URL/invoices"
+"""
 
 
 @functools.cache
@@ -78,10 +85,66 @@ class ImageTest(unittest.TestCase):
     def compare(self, variables: str, gateway: str) -> None:
         self.rclone(variables, gateway, f"check --download {self.folder} areg:folder")
 
+    def run_application(self, variables: dict[str, str]) -> None:
+        application = self.start("shop", ["sh", "-ec", APPLICATION], variables)
+        self.assertEqual((application.wait(), application.log().strip()), (0, '{"count":"1"}'))
+
+
+class Dev(ImageTest):
+    def start_dev(self) -> str:
+        """As the manual does. Returns the variables that it prints."""
+        line = boxes(MANUAL.split("\n## One container for development\n")[1], "sh")[0].split("\ncurl")[0]
+        variables = dict(re.findall(r"-e (\w+)=(\S+)", line))
+        (target,) = re.findall(r"-v areg:(\S+)", line)
+        self.assertEqual({f"{port}/tcp" for port in re.findall(r"-p \S+:(\d+)", line)}
+                         - self.image.config["ExposedPorts"].keys(), set())
+        volume = self.dir / "volume"
+        volume.mkdir(exist_ok=True)
+        os.chown(volume, USER, USER)  # An engine copies the owner of the image's folder.
+        container = self.start("dev", line.split()[-1:], variables, [f"{volume}:{target}"])
+        begun = time.monotonic()
+        harness.wait_until(lambda: "AWS_SECRET_ACCESS_KEY" in container.log() or container.process.poll() is not None,
+                           PATIENCE_S, "it prints its addresses")
+        exports = "\n".join(re.findall("export .*", container.log()))
+        exports = exports.replace("127.0.0.1", self.network.addresses["dev"])
+        exports = f"AREG_DEV_TOKEN={variables['AREG_DEV_TOKEN']}\n{exports}\n"
+        self.assertIn("<Name>photos</Name>", self.curl(exports, "/v1/me", "/"), container.log())
+        seconds = time.monotonic() - begun
+        print(f"both ports have served {seconds:.2f} s after the start")
+        self.assertLess(seconds, 5)
+        return exports
+
+    def curl(self, exports: str, route: str, path: str, flags: str = "") -> str:
+        """One request to each port."""
+        script = f"""{exports}
+            curl -fsS --noproxy '*' {flags} -H "Authorization: Bearer $AREG_TOKEN" $AREG_URL{route}
+            curl -fsS --noproxy '*' {flags} --aws-sigv4 aws:amz:$AWS_REGION:s3 $AWS_ENDPOINT_URL{path} \\
+                -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"""
+        return must(self.network.run(script)).stdout.decode()
+
+    def test_it_serves_within_five_seconds_and_finds_its_data_after_a_stop_and_a_kill(self) -> None:
+        self.assertEqual(self.start("owner", ["stat", "-c", "%u", "/var/lib/areg"]).wait(), 0)
+        self.assertEqual(self.running["owner"].log(), f"{USER}\n")
+        exports = self.start_dev()
+        for number in signal.SIGTERM, signal.SIGKILL:
+            self.curl(exports, "/v1/kv/key", "/photos/key", f"-X PUT --data-binary {number.name}")
+            self.assertEqual(self.running["dev"].stop(number) == 0, number == signal.SIGTERM)
+            exports = self.start_dev()
+            self.assertEqual(self.curl(exports, "/v1/kv/key", "/photos/key"), 2 * number.name)
+        self.assertTrue(self.running["dev"].is_healthy())
+        (words,) = re.findall("docker exec areg (.*?) +#", MANUAL)
+        self.assertIn(b"healthy", must(self.running["dev"].execute(*words.split())).stdout)
+        self.assertNotRegex(self.running["dev"].log(), " warn | error ")
+        self.stop("dev")
+
+    def test_the_bare_image_names_it(self) -> None:
+        self.assertEqual(self.start("bare").wait(), 2)
+        self.assertIn("IMAGE dev", self.running["bare"].log())
+
 
 class Alone(ImageTest):
     def test_it_has_all_programs_and_no_compiler(self) -> None:
-        script = "for name in areg areg-lab areg-reconfig areg-s3 aregd; do $name --version || exit; done; ! type cc"
+        script = "for name in areg areg-{gateway,lab,reconfig,s3} aregd; do $name --version || exit; done; ! type cc"
         shell = self.start("shell", ["bash", "-c", script])
         self.assertEqual(shell.wait(), 0, shell.log())
         self.assertEqual(list(self.image.config["Volumes"]), ["/var/lib/areg"])
@@ -116,6 +179,13 @@ class Alone(ImageTest):
         harness.wait_until(lambda: not gateway.is_healthy(), PATIENCE_S, "the gateway is unhealthy without its host")
         self.assertIn(b"cannot read the pool", gateway.execute("areg-health").stdout)
         self.stop("gateway")
+
+    def test_variables_alone_set_up_a_gateway_with_the_api(self) -> None:
+        script = """cd /tmp; eval "$(areg-lab up -q -n 1 --api)"
+            export AREG_GATEWAY_USERS_KEY_TEXT=$(<$AREG_GATEWAY_USERS_KEY) AREG_GATEWAY_PLAIN_HTTP=true
+            exec env -u AREG_GATEWAY_USERS_KEY areg-entrypoint areg-gateway serve"""
+        self.start("gateway", ["bash", "-ec", script]).await_health()
+        must(self.network.run(f"curl -fs --noproxy '*' http://{self.network.addresses['gateway']}:7690/v1/health"))
 
     def test_a_file_and_its_text_together_are_refused(self) -> None:
         host = self.start("s1", variables={"AREG_GENESIS": "/a", "AREG_GENESIS_TEXT": "b"})
@@ -174,12 +244,12 @@ class Compose(ImageTest):
         self.up()
         (words,) = re.findall(r'eval "\$\(docker compose run --rm -T admin (.*)\)"', MANUAL)
         variables = self.admin(*words.split())[1]
-        (port,) = self.services["gateway"]["ports"]
+        port = self.services["gateway"]["ports"][0]
         self.assertIn(f"{port['host_ip']}:{port['published']}", variables)
         self.assertEqual(self.admin("areg-reconfig", "pool", "list")[1].count("ec:2+1"), 2)
         self.assertEqual(self.admin("areg", "put", "greeting", "hello")[0], 0)
-        for name in "s1", "gateway":
-            self.assertEqual(len(list(self.volume(name).rglob("*.secret"))), 1)
+        for name, keys in ("s1", ["host"]), ("gateway", ["gateway", "users"]):
+            self.assertCountEqual([path.stem for path in self.volume(name).rglob("*.secret")], keys)
         self.copy_more(variables, "gateway")
 
         self.running["s2"].stop(signal.SIGKILL)
@@ -206,6 +276,29 @@ class Compose(ImageTest):
         self.await_status()
         self.stop("s1")
         self.compare(variables, "gateway")
+
+    def add_application(self) -> None:
+        section = MANUAL.split("\n### An application beside it\n")[1]
+        words, file = boxes(section, "sh")[0].removeprefix("docker compose exec -T gateway ").split(">")
+        (self.dir / file.strip()).write_bytes(must(self.running["gateway"].execute(*words.split())).stdout)
+        (self.dir / "compose.override.yaml").write_text(boxes(section, "yaml")[0])
+        shutil.copy(SOURCE_DIR / "compose.yaml", self.dir)
+        result = must(harness.run([tools() / "docker-compose", "config", "--format", "json"], cwd=self.dir))
+        self.run_application(json.loads(result.stdout)["services"]["shop"]["environment"])
+
+    def test_an_application_uses_both_ports_as_the_manual_shows(self) -> None:
+        self.up()
+        self.assertEqual([port["target"] for port in self.services["gateway"]["ports"]], [7680, 7690])
+        self.add_application()
+
+    def test_volumes_that_were_made_for_s3_alone_get_the_api(self) -> None:
+        script = self.services["keys"]["command"][-1].replace(" --api", "")
+        script = re.sub(r"(?s)# Volumes of release.*(?=for name)", "", script)
+        self.assertEqual(self.start_service("keys", "bash", "-euc", script).wait(), 0)
+        self.assertFalse((self.volume("gateway") / "settings/gateway.conf").exists())
+        self.up()
+        self.add_application()
+        self.copy_more(self.admin("cat", "setup/admin/s3.sh")[1], "gateway")
 
     def test_no_new_keys_are_made_for_volumes_that_belong_to_a_cluster(self) -> None:
         self.assertEqual(self.start_service("keys").wait(), 0)
@@ -241,8 +334,8 @@ class Kubernetes(ImageTest):
         return self.network.run(f'cd {self.dir}; export HOME=$PWD KUBECONFIG=/dev/null PATH={harness.BIN_DIR}:$PATH\n'
                                 f'kubectl() {{ {tools()}/kubectl {flags} "$@"; }}\n{script}')
 
-    def get(self, name: str) -> Any:
-        return json.loads(must(self.shell(f"kubectl -n areg get {name} -o json")).stdout)
+    def get(self, name: str, namespace: str = "areg") -> Any:
+        return json.loads(must(self.shell(f"kubectl -n {namespace} get {name} -o json")).stdout)
 
     def make_volume(self, pod: str, name: str, spec: Any) -> pathlib.Path:
         """As the kubelet would, with the pod's fsGroup."""
@@ -275,6 +368,22 @@ class Kubernetes(ImageTest):
                       f"printf 'GET {probe['path']} HTTP/1.0\\r\\n\\r\\n' >&3; head -n 1 <&3")
             harness.wait_until(lambda: b" 200 " in self.network.run(script).stdout, PATIENCE_S, f"{name}: {probe}")
 
+    def add_application(self) -> None:
+        section = MANUAL.split("\n### An application's pods\n")[1]
+        add, create = boxes(section, "sh")[0].splitlines()
+        words, file = add.partition(" -- ")[2].split(">")
+        (self.dir / file).write_bytes(must(self.running["gateway"].execute(*words.split())).stdout)
+        must(self.shell(f"{create}\necho {shlex.quote(boxes(section, 'yaml')[0])} | kubectl apply -f -"))
+        (box,) = self.get("deploy/shop", "default")["spec"]["template"]["spec"]["containers"]
+        secret = self.get(f"secret/{box['envFrom'][0]['secretRef']['name']}", "default")["data"]
+        variables = {name: base64.b64decode(value).decode() for name, value in secret.items()}
+        for each in box["env"]:  # The gateway's address stands in for that of a service.
+            service, port = re.findall(r"//(.*)\.areg\.svc:(\d+)", each["value"])[0]
+            (route,) = self.get(f"service/{service}")["spec"]["ports"]
+            self.assertEqual(route["port"], int(port))
+            variables[each["name"]] = f"http://gateway:{route['targetPort']}"
+        self.run_application(variables)
+
     def test_the_manifests_are_accepted_and_their_pods_serve(self) -> None:
         setup, later = boxes(MANUAL.split("\n## Kubernetes\n")[1], "sh")[:2]
         must(self.shell(setup))
@@ -285,6 +394,7 @@ class Kubernetes(ImageTest):
         for selector, owner in ((self.get("pdb/areg")["spec"]["selector"]["matchLabels"], hosts),
                                 (self.get("pdb/areg-s3")["spec"]["selector"]["matchLabels"], gateways),
                                 (self.get("service/areg")["spec"]["selector"], hosts),
+                                (self.get("service/areg-api")["spec"]["selector"], gateways),
                                 (self.get("service/areg-s3")["spec"]["selector"], gateways)):
             self.assertEqual(selector, owner["spec"]["template"]["metadata"]["labels"])
 
@@ -298,6 +408,7 @@ class Kubernetes(ImageTest):
             must(self.running["admin"].execute(*words.split()))
         self.start_pod("gateway", gateways)
         self.await_probes("gateway", gateways)
+        self.add_application()
         variables = (self.dir / "areg-setup/admin/s3.sh").read_text()
         for name in names:  # No name server keeps former addresses here, so this needs no pause.
             self.stop(name)
