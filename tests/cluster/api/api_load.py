@@ -12,7 +12,7 @@ import harness
 
 REGISTERS = [f"watched/register/{i}" for i in range(4)]
 NOTES = [f"watched/note/{i}" for i in range(8)]
-ACCOUNTS = [f"account/{i}" for i in range(12)]
+ACCOUNTS = [f"account/{i}" for i in range(4)]  # so few that a write skew would occur
 LOCK, FENCED, LOG = "lock", "fenced", "log"
 WORKERS_PER_DRIVER = 4
 BURST_WORKERS_PER_DRIVER = 24
