@@ -14,6 +14,7 @@ import itertools
 import json
 import os
 import pathlib
+import resource
 import signal
 import subprocess
 from collections.abc import Mapping, Sequence
@@ -118,7 +119,8 @@ class Container:
         if is_connected:
             network.attach(name, holder.pid)
             self.stack.callback(network.detach, name)
-        container = image.buildah("from", "--pull-never", IMAGE)
+        files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # Engines pass this on; buildah would allow 1,024.
+        container = image.buildah("from", "--pull-never", f"--ulimit=nofile=1024:{files_max}", IMAGE)
         self.stack.callback(image.buildah, "rm", container)
         image.buildah("mount", container)
         for volume in image.config["Volumes"].keys() & {mount.split(":")[1] for mount in mounts}:
