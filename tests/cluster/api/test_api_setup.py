@@ -87,7 +87,8 @@ class Lab(Shell):
 
     def test_eval_fails_without_the_program_and_creates_nothing(self):
         self.dir = self.enterContext(harness.Workspace("api-absent")).dir
-        script = 'cp "$(which areg-lab)" .; eval "$(PATH=/nowhere ./areg-lab up --api --dir new)"'
+        (self.dir / "lib").symlink_to(harness.BIN_DIR.parent / "lib")
+        script = 'mkdir bin; cp "$(which areg-lab)" bin; eval "$(PATH=/nowhere bin/areg-lab up --api --dir new)"'
         result = harness.run(self.command(script))
         self.assertEqual(result.returncode, 1)
         self.assertIn(b"areg-gateway was found neither", result.stderr)
