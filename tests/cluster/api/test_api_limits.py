@@ -1,5 +1,6 @@
 """Bad input, large values and many waiting clients keep the gateway within its memory."""
 
+import contextlib
 import functools
 import json
 import os
@@ -254,8 +255,7 @@ class LargeValues(WithinMemory):
         for key in keys:
             self.api.post("kv", self.data, **key).expect()
         self.api.post("txn/read", {"keys": keys}).expect("too_big")
-        readers = [self.begin("POST", "txn/read", {"keys": keys[first:] + keys[:first]}, timeout="1m")
-                   for first in range(0, 20, 2)]
+        readers = [self.begin("POST", "txn/read", {"keys": chance.sample(keys, 4)}, timeout="1m") for _ in range(40)]
         for reader in readers:
             reader.reply().expect("too_big")
 
@@ -305,13 +305,20 @@ class Crowds(WithinMemory):
             print(f"idle: {(self.cpu_s() - before_s) / idle_s:.1%} of a core, {self.api.memory_bytes() // MIB} MiB;",
                   end=" ", file=sys.stderr)
 
+        writer = self.enterContext(contextlib.closing(self.api.connection()))  # It saves thousands of handshakes.
+
+        def post(route, body):
+            writer.request("POST", f"/v1/{route}?timeout=1m", body, {"Authorization": f"Bearer {self.api.users.admin}"})
+            response = writer.getresponse()
+            api_harness.Reply(response.status, response.headers, response.read()).expect()
+
         for key in dict.fromkeys(keys):
-            self.api.post("kv", key, key=key, timeout="1m").expect()
+            post(f"kv/{key}", key)
         for key, watch in zip(keys, watches):
             event, data = watch.event()
             self.assertEqual((event, data["key"], data["value"]), ("put", key, key))
         for number, queue in enumerate(queues):
-            self.api.post("queue/push", json.dumps([queue, number]), key=queue, timeout="1m").expect()
+            post(f"queue/push/{queue}", json.dumps([queue, number]))
         jobs = [json.loads(take.reply().json()["value"]) for take in takes]
         self.assertEqual([queue for queue, _ in jobs], queues)
         self.assertEqual(sorted(number for _, number in jobs), list(range(len(queues))))
