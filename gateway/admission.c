@@ -45,12 +45,13 @@ struct connection {
     uint64_t held_bytes[SHARE_COUNT];
 };
 
-void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count)
+void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count, bool has_watches)
 {
     const uint64_t count_max = memory_bytes >> 20;
     const uint64_t block_count = u64_min(memory_bytes / 64 / LARGE_BLOCK_BYTES, UINT16_MAX);
-    const uint64_t shared_bytes =
+    const uint64_t rest_bytes =
         memory_bytes - count_max * CONNECTION_BYTES - block_count * LARGE_BLOCK_BYTES - PROCESS_BYTES;
+    const uint64_t shared_bytes = has_watches ? rest_bytes / 4 * 3 : rest_bytes;
     *admission = (struct admission){
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .limit = {(unsigned)u64_min(count_max * COSTS[CONNECTION_S3].weight, INT32_MAX), descriptor_count},
@@ -59,6 +60,7 @@ void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned
         .shares[SHARE_BUFFER].bytes = shared_bytes / 5,
         .shares[SHARE_STREAM].bytes = shared_bytes / 2,
         .shares[SHARE_TURN].bytes = shared_bytes / 10,
+        .shares[SHARE_WATCH].bytes = rest_bytes - shared_bytes,
     };
     TAILQ_INIT(&admission->connections);
     for (unsigned i = 0; i < SHARE_COUNT; i++)
@@ -336,16 +338,22 @@ bool connection_holds(const struct connection *connection, enum share_kind share
     return connection->held_bytes[share] > 0;
 }
 
-void connection_release(struct connection *connection, enum share_kind share)
+void connection_shrink(struct connection *connection, struct reservation kept)
 {
     struct admission *admission = connection->admission;
-    const uint64_t bytes = connection->held_bytes[share];
+    const enum share_kind share = kept.share;
+    const uint64_t bytes = connection->held_bytes[share] - u64_min(connection->held_bytes[share], kept.bytes);
     if (bytes == 0)
         return;
     pthread_mutex_lock(&admission->lock);
     admission->shares[share].used_bytes -= bytes;
     admission->shares[share].leaving_bytes -= connection->is_evicted ? bytes : 0;
-    connection->held_bytes[share] = 0;
+    connection->held_bytes[share] -= bytes;
     wake_first(&admission->shares[share]);
     pthread_mutex_unlock(&admission->lock);
+}
+
+void connection_release(struct connection *connection, enum share_kind share)
+{
+    connection_shrink(connection, (struct reservation){share, 0});
 }

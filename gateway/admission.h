@@ -8,7 +8,8 @@
  * A connection is a *stranger's* until it has shown a user's signature. Strangers wait longer, and cannot push users
  * out of more than half of the connections.
  *
- * No wait is circular: a request that holds any share except SHARE_BUFFER never waits for memory.
+ * No wait of S3 is circular: a request that holds any share except SHARE_BUFFER never waits for memory. A transaction
+ * of the API may wait with its large body, until its timeout.
  */
 #ifndef GATEWAY_ADMISSION_H
 #define GATEWAY_ADMISSION_H
@@ -34,6 +35,7 @@ enum share_kind {
     SHARE_BUFFER, /* for a small body or reply on its way */
     SHARE_STREAM, /* for the pieces of a large object, and its calls, while the client is fast */
     SHARE_TURN,   /* for one piece between the cluster and a spool; like SHARE_WORK, it is never held for a client */
+    SHARE_WATCH,  /* for the keys of watches, and for events that wait for another share; nobody waits for it */
     SHARE_COUNT,
 };
 
@@ -70,7 +72,7 @@ struct admission {
     struct admission_figures figures;
 };
 
-void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count);
+void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned descriptor_count, bool has_watches);
 /** If there are no connections of the other kind. */
 unsigned admission_count_max(const struct admission *admission, enum connection_kind kind);
 struct admission_figures admission_figures(struct admission *admission);
@@ -101,6 +103,8 @@ bool connection_reserve(struct connection *connection, struct reservation wanted
 /** Close the stalled holders that keep this reservation out. A wait in connection_reserve() does that by itself. */
 void admission_make_room(struct admission *admission, struct reservation wanted);
 bool connection_holds(const struct connection *connection, enum share_kind share);
+/** Give back what it holds beyond this. */
+void connection_shrink(struct connection *connection, struct reservation kept);
 void connection_release(struct connection *connection, enum share_kind share);
 
 #endif

@@ -241,7 +241,7 @@ static void set_limits(struct service *service)
     const unsigned further_count = (unsigned)u64_min(service->hub_count - 1, (count - first_count) / 2 / each_count);
     const unsigned own_count = first_count + further_count * each_count;
     service->gateway.handles.hub_count = 1 + further_count;
-    admission_init(&service->gateway.admission, service->memory_bytes, count - own_count);
+    admission_init(&service->gateway.admission, service->memory_bytes, count - own_count, service->gateway.has_api);
     /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
     mallopt(M_ARENA_MAX, 1); /* Each further heap would keep its own freed memory. */
     mallopt(M_MMAP_THRESHOLD, 8 << 20);

@@ -126,18 +126,13 @@ static enum areg_change apply(const void *data, size_t data_bytes, struct areg_v
     return change->fields.error ? AREG_LEAVE : AREG_WRITE;
 }
 
-/* A request without a pool would reach the users in a pool of the cluster file. The new register shows that. */
+/* Take back the first user, if it has landed in a pool of the cluster file. */
 static enum areg_error check_own_pool(struct areg_client *client, struct areg_tag written, struct fields *fields)
 {
-    struct areg_tag tag;
-    if (areg_use_pool(client, "") != AREG_OK ||
-        areg_stat(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), NULL, &tag, &(uint64_t){0}) != AREG_OK ||
-        tag.z != written.z || tag.writer != written.writer)
+    if (!user_place_is_open(client, written))
         return AREG_OK;
-    fields_fail(fields, AREG_EINVAL,
-                "the users need a pool of their own, not one of the cluster file: areg-reconfig pool create users "
-                "--transactional --shards 1");
-    return areg_del(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), &(struct areg_op_options){.base = &tag}, NULL);
+    fields_fail(fields, AREG_EINVAL, USERS_OPEN_TEXT);
+    return areg_del(client, USER_TABLE_KEY, strlen(USER_TABLE_KEY), &(struct areg_op_options){.base = &written}, NULL);
 }
 
 static void print_change(const struct call *call, const struct user_edit *edit)

@@ -10,6 +10,14 @@ enum {
     STACK_BYTES = 1 << 20,
 };
 
+/* Our own parsers read the URI as it was sent. From 1.0 on, the library would refuse some of them in its own words. */
+/* NOLINTNEXTLINE(readability-non-const-parameter): the library's type */
+static size_t keep_escapes(void *arg, struct MHD_Connection *http, char *text)
+{
+    (void)arg, (void)http;
+    return strlen(text);
+}
+
 struct MHD_Daemon *server_open(const struct gateway *gateway, const struct server_options *options)
 {
     char priorities[] = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
@@ -24,6 +32,7 @@ struct MHD_Daemon *server_open(const struct gateway *gateway, const struct serve
                             options->take_input, arg,                                             //
                             MHD_OPTION_NOTIFY_CONNECTION, options->note_connection, arg,          //
                             MHD_OPTION_URI_LOG_CALLBACK, options->begin, arg,                     //
+                            MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,                     //
                             MHD_OPTION_NOTIFY_COMPLETED, options->end, arg,                       //
                             MHD_OPTION_CONNECTION_LIMIT, options->connection_count_max,           //
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, options->buffer_bytes,            //

@@ -1303,6 +1303,8 @@ struct areg_call_request {
     const void *order_key;
     size_t order_key_bytes;
     uint64_t partition_count;
+    /* AREG_CALL_TXN_GET ends with AREG_ETOOBIG instead of fetching more stored bytes; 0 = no limit. */
+    uint64_t bytes_max;
 };
 
 enum areg_call_state {

@@ -8,7 +8,7 @@
 
 #include <areg.h>
 
-enum { JSON_ITEM_COUNT_MAX = 16384 };
+enum { JSON_ITEM_COUNT_MAX = 16384, STEP_READ_COUNT_MAX = 2 * AREG_TXN_KEYS_MAX };
 
 /** In the order in which they run. The first three read their key. */
 enum step_kind { STEP_RECHECK, STEP_CONDITION, STEP_READ, STEP_PUT, STEP_DELETE, STEP_PUSH };
@@ -18,6 +18,7 @@ struct step {
     struct slice key;
     bool has_tag; /* to recheck, or as a condition; false: the key has no value */
     struct areg_tag tag;
+    size_t entry_index; /* of a key that is read: set by its reader */
     struct slice value;
     uint64_t ttl_ms;
     struct areg_push_options push;

@@ -21,10 +21,12 @@ static const struct body_limit {
     const char *message;
 } BODY_LIMITS[] = {
     [BODY_NONE] = {0, OUTCOME_INVALID, "this request takes no body; its parameters go into the URL"},
-    [BODY_JOB] = {AREG_JOB_BYTES_MAX, OUTCOME_TOO_BIG, "a job can have at most 64 KiB"},
+    [BODY_JOB] = {AREG_JOB_BYTES_MAX, OUTCOME_TOO_BIG, "a job, or the value of a lease, can have at most 64 KiB"},
     [BODY_VALUE] = {AREG_VALUE_BYTES_MAX, OUTCOME_TOO_BIG, "a value can have at most 16 MiB; use S3 for larger ones"},
     [BODY_JSON] = {8 << 20, OUTCOME_TOO_BIG, "a body of JSON can have at most 8 MiB"},
 };
+
+static void begin_route(struct exchange *exchange);
 
 /* ---------------------------------------------------------------- waiting */
 
@@ -35,15 +37,19 @@ static void unblock(struct exchange *exchange)
     exchange->retry = NULL;
 }
 
-void exchange_block(struct exchange *exchange, exchange_step_fn *retry, const char *why)
+static void block(struct exchange *exchange, exchange_step_fn *retry)
 {
-    if (clock_now_ns() >= exchange->deadline_ns) {
-        exchange_fail(exchange, OUTCOME_UNAVAILABLE, why);
-        return;
-    }
     unblock(exchange);
     exchange->retry = retry;
     TAILQ_INSERT_TAIL(&exchange->loop->blocked, exchange, in_blocked);
+}
+
+void exchange_block(struct exchange *exchange, exchange_step_fn *retry, const char *why)
+{
+    if (clock_now_ns() < exchange->deadline_ns)
+        block(exchange, retry);
+    else
+        exchange_fail(exchange, OUTCOME_UNAVAILABLE, why);
 }
 
 void exchange_retry(struct exchange *exchange)
@@ -59,8 +65,19 @@ static void restart_deadline(struct exchange *exchange)
     exchange->deadline_ns = clock_now_ns() + (timeout_ms ? timeout_ms : exchange->loop->gateway->timeout_ms) * MS;
 }
 
+static void leave_line(struct exchange *exchange)
+{
+    struct exchange *next = line_leave(exchange);
+    if (next) {
+        restart_deadline(next);
+        block(next, begin_route);
+        exchange->loop->retry_ns = 0;
+    }
+}
+
 static void end_waiting(struct exchange *exchange)
 {
+    leave_line(exchange);
     poller_remove(&exchange->loop->poller, &exchange->hang_up);
     if (exchange->is_waiter)
         exchange->loop->gateway->waiter_count--;
@@ -91,6 +108,15 @@ bool exchange_begin_waiting(struct exchange *exchange)
     exchange_fail(exchange, OUTCOME_UNAVAILABLE,
                   "the gateway has too many streams and waits; use another one, or raise its --memory and ulimit -n");
     return false;
+}
+
+bool exchange_take_turn(struct exchange *exchange)
+{
+    const uint64_t now_ns = clock_now_ns();
+    if (!exchange->wait_end_ns)
+        exchange->wait_end_ns = now_ns + exchange->target.wait_ms * MS;
+    exchange->target.wait_ms = (exchange->wait_end_ns - u64_min(exchange->wait_end_ns, now_ns) + MS - 1) / MS;
+    return exchange->target.wait_ms == 0 || (exchange_begin_waiting(exchange) && line_join(exchange));
 }
 
 /* ---------------------------------------------------------------- answers */
@@ -332,22 +358,46 @@ bool exchange_is_allowed(struct exchange *exchange, exchange_step_fn *retry)
     return judgement.verdict == VERDICT_YES;
 }
 
+/* Unlike interrupt(), this does not wait for a write, whose outcome is then unknown. */
+static void end_revoked(struct exchange *exchange, const struct judgement *judgement)
+{
+    if (exchange->state == EXCHANGE_WORKING)
+        exchange_fail(exchange, judgement->outcome, judgement->why);
+    else
+        http_cut(exchange);
+}
+
+/* A request with a turn has a call, which ends the wait by itself. */
+static void tick_waiter(struct exchange *exchange, const struct judgement *judgement, uint64_t now_ns)
+{
+    if (judgement->verdict == VERDICT_NO || judgement->verdict == VERDICT_UNKNOWN) {
+        interrupt(exchange, judgement->outcome, judgement->why);
+    } else if (exchange->loop->gateway->is_stopping) {
+        interrupt(exchange, OUTCOME_UNAVAILABLE, "the gateway is stopping; use another one");
+    } else if (exchange->state == EXCHANGE_STREAMING) {
+        events_tick(exchange, now_ns);
+    } else if (exchange->place.line && !exchange->place.has_turn && now_ns >= exchange->wait_end_ns) {
+        leave_line(exchange);
+        restart_deadline(exchange);
+        begin_route(exchange); /* one try */
+    }
+}
+
 void exchange_tick(struct exchange *exchange, uint64_t now_ns)
 {
     struct judgement judgement;
-    const bool is_transfer = exchange->is_queued && !exchange->is_cut &&
-                             exchange_reply_body(exchange).bytes - exchange->sent_bytes > CONNECTION_BODY_BYTES;
-    if (!exchange->is_waiter && !is_transfer)
+    const bool is_transfer =
+        exchange->is_queued && exchange_reply_body(exchange).bytes - exchange->sent_bytes > CONNECTION_BODY_BYTES;
+    /* An admin who revokes its own key should get the reply. */
+    const bool is_working = (exchange->state == EXCHANGE_RECEIVING || exchange->state == EXCHANGE_WORKING) &&
+                            exchange->user_name[0] && !exchange->edit && !exchange->outcome;
+    if (exchange->is_cut || (!exchange->is_waiter && !is_transfer && !is_working))
         return;
     judge(exchange, &judgement);
-    if (is_transfer && judgement.verdict == VERDICT_NO)
-        note_hang_up(exchange);
-    else if (exchange->is_waiter && (judgement.verdict == VERDICT_NO || judgement.verdict == VERDICT_UNKNOWN))
-        interrupt(exchange, judgement.outcome, judgement.why);
-    else if (exchange->is_waiter && exchange->loop->gateway->is_stopping)
-        interrupt(exchange, OUTCOME_UNAVAILABLE, "the gateway is stopping; use another one");
-    else if (exchange->state == EXCHANGE_STREAMING)
-        events_tick(exchange, now_ns);
+    if (judgement.verdict == VERDICT_NO && (is_transfer || !exchange->is_waiter))
+        end_revoked(exchange, &judgement);
+    else if (exchange->is_waiter)
+        tick_waiter(exchange, &judgement, now_ns);
 }
 
 /* ---------------------------------------------------------------- memory */
@@ -358,8 +408,10 @@ static bool hold(struct exchange *exchange, uint64_t reply_bytes)
         return true;
     const uint64_t bytes = BODY_COPY_COUNT * (uint64_t)exchange->body_room_bytes + reply_bytes;
     const struct reservation wanted = {bytes > BUFFER_SHARE_BYTES_MAX ? SHARE_STREAM : SHARE_BUFFER, bytes};
-    if (connection_reserve(exchange->connection, wanted, 0))
+    if (connection_reserve(exchange->connection, wanted, 0)) {
+        exchange->loop->has_large_reply |= reply_bytes > CONNECTION_BODY_BYTES;
         return true;
+    }
     uint64_t *room_made_ns = &exchange->loop->room_made_ns[wanted.share];
     if (clock_now_ns() > *room_made_ns + MAKE_ROOM_NS) {
         admission_make_room(&exchange->loop->gateway->admission, wanted);
@@ -389,10 +441,6 @@ bool exchange_reserve(struct exchange *exchange, uint64_t bytes)
 {
     if (hold(exchange, bytes))
         return true;
-    if (exchange->state == EXCHANGE_STREAMING) {
-        exchange_fail(exchange, OUTCOME_UNAVAILABLE, NO_MEMORY_TEXT);
-        return false;
-    }
     exchange->has_forgotten_effect = exchange->may_have_effect;
     exchange_drop_calls(exchange);
     draft_close(&exchange->text);
@@ -400,6 +448,30 @@ bool exchange_reserve(struct exchange *exchange, uint64_t bytes)
         exchange_release(exchange);
     exchange->wanted_bytes = bytes;
     exchange_block(exchange, begin_route, NO_MEMORY_TEXT);
+    return false;
+}
+
+bool exchange_keep(struct exchange *exchange, uint64_t bytes)
+{
+    const struct reservation wanted = {SHARE_WATCH, exchange->kept_bytes + bytes};
+    if (connection_reserve(exchange->connection, wanted, 0)) {
+        connection_shrink(exchange->connection, wanted);
+        return true;
+    }
+    exchange_fail(exchange, OUTCOME_UNAVAILABLE,
+                  "the watches of this gateway use up their memory; use another one, or raise its --memory");
+    return false;
+}
+
+/* A stream cannot begin again, so its batch stays in memory while it waits. */
+bool exchange_reserve_batch(struct exchange *exchange, uint64_t bytes)
+{
+    if (exchange->state != EXCHANGE_STREAMING)
+        return exchange_reserve(exchange, JSON_COPY_COUNT * bytes);
+    if (hold(exchange, JSON_COPY_COUNT * bytes))
+        return true;
+    if (exchange_keep(exchange, bytes))
+        exchange_block(exchange, take_if_allowed, NO_MEMORY_TEXT);
     return false;
 }
 
@@ -533,6 +605,7 @@ void exchange_destroy(struct exchange *exchange)
     free(exchange->plan);
     free(exchange->edit);
     exchange_release(exchange);
+    connection_release(exchange->connection, SHARE_WATCH);
     if (exchange->state != EXCHANGE_NEW)
         exchange->loop->gateway->request_count--;
     TAILQ_REMOVE(&exchange->loop->exchanges, exchange, in_all);

@@ -12,6 +12,7 @@
 #ifndef GATEWAY_API_EXCHANGE_H
 #define GATEWAY_API_EXCHANGE_H
 
+#include "gateway/api/lines.h"
 #include "gateway/api/loop.h"
 #include "gateway/api/outcome.h"
 #include "gateway/api/rights.h"
@@ -63,15 +64,19 @@ struct exchange {
     exchange_step_fn *retry; /* NULL: it is not blocked */
     uint64_t wanted_bytes;   /* for a reply that has lacked them */
     bool is_waiter;          /* a stream, or a request with a wait */
+    struct line_place place;
+    uint64_t wait_end_ns; /* of a request with a place */
     struct pool_handle *pool;
     struct areg_call *call;
     struct areg_call *inner_call; /* a read within the transaction of `call` */
     exchange_step_fn *take;       /* gets the call */
     bool may_have_effect;         /* of an earlier try */
     bool has_forgotten_effect;    /* and that try's call was dropped, so the present one knows nothing of it */
-    size_t done_count;            /* entries of a page, or steps of a plan */
-    uint64_t read_bytes;          /* by a transaction */
+    size_t done_count;            /* entries of a page */
+    uint64_t read_bytes_max;      /* of a transaction */
     struct slice failed_key;      /* of its plan */
+    uint64_t kept_bytes;          /* of a watch, for its keys */
+    bool is_current;              /* it has sent that event */
 
     /* The reply. Before ANSWERED, an outcome is what the reply will be unless the call fails by itself. */
     enum outcome outcome;
@@ -105,7 +110,7 @@ void exchange_end_body(struct exchange *exchange);
 /** One of its calls has paused or ended. */
 void exchange_take_call(struct exchange *exchange);
 void exchange_retry(struct exchange *exchange);
-/** End it if its user's key was revoked, or if it waits while the gateway stops. */
+/** End it if its user's key was revoked, or if it waits while the gateway stops; end its time in a line. */
 void exchange_tick(struct exchange *exchange, uint64_t now_ns);
 struct slice exchange_reply_body(const struct exchange *exchange);
 
@@ -117,8 +122,14 @@ struct slice exchange_reply_body(const struct exchange *exchange);
 bool exchange_is_allowed(struct exchange *exchange, exchange_step_fn *retry);
 /** Count it among the waiters, and end it when its client hangs up. */
 bool exchange_begin_waiting(struct exchange *exchange);
+/** For a request that competes for its key: wait in its line, and then begin the route with the rest of the `wait`. */
+bool exchange_take_turn(struct exchange *exchange);
 /** Hold so much memory for the reply. If a request must wait for that, its route begins again. */
 bool exchange_reserve(struct exchange *exchange, uint64_t bytes);
+/** The same for a batch of events with so many bytes. After a wait, `take` gets the batch again. */
+bool exchange_reserve_batch(struct exchange *exchange, uint64_t bytes);
+/** Hold `kept_bytes` and so many more in SHARE_WATCH. */
+bool exchange_keep(struct exchange *exchange, uint64_t bytes);
 /** Answer with the mistake, if there is one. */
 bool exchange_check(struct exchange *exchange, const struct fields *fields);
 /** Begin an object in `json`, in place of any earlier one. */

@@ -128,10 +128,13 @@ static void retry_blocked(struct loop *loop)
     }
 }
 
+/* Large replies of many calls at once would use up the memory before any socket has got one. */
 static void run_calls(struct loop *loop)
 {
-    for (struct areg_call *call; (call = pools_next(&loop->pools));)
+    loop->has_large_reply = false;
+    for (struct areg_call *call; !loop->has_large_reply && (call = pools_next(&loop->pools));)
         exchange_take_call(call->arg);
+    loop->is_http_due |= loop->has_large_reply;
 }
 
 static void note_http_event(void *arg)
@@ -144,9 +147,8 @@ static void *run(void *arg)
 {
     struct loop *loop = arg;
     uint64_t tick_ns = 0;
-    uint64_t retry_ns = 0;
     for (uint64_t now_ns = 0; !loop->is_closing;) {
-        const uint64_t due_ns = TAILQ_EMPTY(&loop->blocked) ? tick_ns : u64_min(tick_ns, retry_ns);
+        const uint64_t due_ns = TAILQ_EMPTY(&loop->blocked) ? tick_ns : u64_min(tick_ns, loop->retry_ns);
         poller_wait(&loop->poller, loop->is_http_due ? 0 : (int)((due_ns - u64_min(due_ns, now_ns) + MS - 1) / MS));
         now_ns = clock_now_ns();
         user_store_view(&loop->gateway->user_store, &loop->view);
@@ -155,9 +157,9 @@ static void *run(void *arg)
             tick_ns = now_ns + TICK_NS;
             loop->is_http_due = true; /* for its timeouts */
         }
-        if (now_ns >= retry_ns) {
+        if (now_ns >= loop->retry_ns) {
+            loop->retry_ns = now_ns + RETRY_NS;
             retry_blocked(loop);
-            retry_ns = now_ns + RETRY_NS;
         }
         if (loop->is_http_due)
             http_run(loop);

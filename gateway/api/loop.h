@@ -28,6 +28,9 @@ struct loop {
     struct user_view view;
     struct exchange_list exchanges;
     struct exchange_list blocked;
+    uint64_t retry_ns;    /* for those */
+    void *lines;          /* a tree of tsearch() */
+    bool has_large_reply; /* the sockets should get it before the next call is taken */
     uint64_t room_made_ns[SHARE_COUNT];
     struct lingering {
         struct poll_source socket;

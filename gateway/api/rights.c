@@ -21,6 +21,15 @@ static bool allows_plan(const struct account *account, const struct plan *plan, 
     return !plan->request.at || allows_key(account, (struct key_right){true, pool, plan->request}, why);
 }
 
+/* This much is known of a transaction before its body takes memory. */
+static bool has_pool(const struct account *account, const char *pool)
+{
+    for (unsigned i = 0; i < account->right_count; i++)
+        if (strcmp(account->rights[i].pool, pool) == 0)
+            return true;
+    return account->is_admin;
+}
+
 bool rights_allow(const struct account *account, const struct wish *wish, char why[WHY_TEXT_BYTES])
 {
     const struct target *target = wish->target;
@@ -31,5 +40,8 @@ bool rights_allow(const struct account *account, const struct wish *wish, char w
         return account->is_admin || !why_fail(why, AREG_EACCES, "the user %s is no admin", account->name);
     if (need == NEED_READ || need == NEED_WRITE)
         return allows_key(account, (struct key_right){need == NEED_WRITE, target->pool, target->key}, why);
+    if (target->route->begin == begin_transaction && !has_pool(account, target->pool))
+        return !why_fail(why, AREG_EACCES, "the user %s may use no key%s%s; GET /v1/me shows its rights", account->name,
+                         target->pool[0] ? " in the pool " : " without a pool", target->pool);
     return !wish->plan || allows_plan(account, wish->plan, target->pool, why);
 }

@@ -31,7 +31,7 @@ struct route {
 extern const struct route ROUTES[];
 
 /* single.c */
-exchange_step_fn begin_call, begin_append, begin_batch, begin_health;
+exchange_step_fn begin_call, begin_contest, begin_append, begin_batch, begin_health;
 /* pages.c */
 exchange_step_fn begin_keys, begin_jobs, begin_records;
 /* streams.c */

@@ -66,6 +66,12 @@ void begin_call(struct exchange *exchange)
     exchange_call(exchange, request, take_result);
 }
 
+void begin_contest(struct exchange *exchange)
+{
+    if (exchange_take_turn(exchange))
+        begin_call(exchange);
+}
+
 static void append(struct exchange *exchange, const struct areg_record *records, size_t count)
 {
     struct areg_call_request request = target_request(&exchange->target);

@@ -10,7 +10,10 @@
 
 #define COMMENT_NS (5 * SECOND)
 
-enum { EVENT_BYTES = 256 }; /* beside the key and the value */
+enum {
+    EVENT_BYTES = 96,     /* beside the key and the value; a third of their text */
+    KEPT_KEY_BYTES = 128, /* what the library keeps for each key of a watch, beside the key */
+};
 
 /* ---------------------------------------------------------------- the text */
 
@@ -89,7 +92,7 @@ static bool begin_batch_of(struct exchange *exchange, uint64_t bytes)
         exchange_answer_error(exchange);
         return false;
     }
-    if (!exchange_reserve(exchange, JSON_COPY_COUNT * bytes + call->count * EVENT_BYTES))
+    if (!exchange_reserve_batch(exchange, bytes + call->count * EVENT_BYTES))
         return false;
     exchange->state = EXCHANGE_STREAMING;
     exchange->reply_kind = REPLY_EVENTS;
@@ -132,6 +135,13 @@ static void take_events(struct exchange *exchange)
         bytes += call->events[i].key_bytes + call->events[i].data_bytes;
     if (!begin_batch_of(exchange, bytes))
         return;
+    /* Later events do not say whether their key is new. */
+    for (size_t i = 0; i < call->count && exchange->target.is_prefix && !exchange->is_current; i++) {
+        exchange->kept_bytes += call->events[i].key_bytes + KEPT_KEY_BYTES;
+        exchange->is_current = call->events[i].kind == AREG_EVENT_CURRENT;
+    }
+    if (!exchange_keep(exchange, 0))
+        return;
     for (size_t i = 0; i < call->count; i++)
         print_event(exchange, &call->events[i]);
     exchange->go_on = resume_watch;
@@ -154,7 +164,7 @@ static void take_records(struct exchange *exchange)
     uint64_t bytes = 0;
     for (size_t i = 0; i < call->count; i++)
         bytes += call->records[i].data_bytes;
-    if (!begin_batch_of(exchange, bytes))
+    if (!begin_batch_of(exchange, bytes) || !exchange_keep(exchange, 0))
         return;
     for (size_t i = 0; i < call->count; i++) {
         fprintf(exchange->text.file, "id: %" PRIu64 ":%" PRIu64 "\n", call->id, call->records[i].position);

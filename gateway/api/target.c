@@ -50,9 +50,10 @@ static uint64_t read_count(struct fields *fields, const char *name, const char *
 
 static bool read_switch(struct fields *fields, const char *name, const char *text)
 {
-    if (!text_is(text, "true") && !text_is(text, "false"))
+    const bool is_true = strcmp(text, "true") == 0;
+    if (!is_true && strcmp(text, "false") != 0)
         fields_fail(fields, AREG_EINVAL, "%s is true or false, not \"%.64s\"", name, text);
-    return text_is(text, "true");
+    return is_true;
 }
 
 static int64_t read_delta(struct fields *fields, const char *text)

@@ -5,8 +5,10 @@
 #include "core/base/minmax.h"
 #include "gateway/api/exchange.h"
 
+/* The sizes of the values are not known before. So a read that exceeds its limit is repeated with more memory. */
 enum {
-    READ_COUNT_MAX = 4, /* at once, since their memory counts only when all have arrived */
+    READ_BYTES_FIRST = 64 << 10, /* needs no reservation, since few calls run at once */
+    READ_BYTES_FACTOR = 16,
     READ_BYTES_MAX = 16 << 20,
 };
 
@@ -15,13 +17,6 @@ static void take_try(struct exchange *exchange);
 static bool is_commit(const struct exchange *exchange)
 {
     return exchange->target.route->kind == AREG_CALL_TXN_COMMIT;
-}
-
-/* After a conflict within the library, this leads to another try. */
-static void end_try(struct exchange *exchange)
-{
-    exchange->take = take_try;
-    exchange_resume(exchange, is_commit(exchange) && !exchange->outcome ? AREG_WRITE : AREG_LEAVE, (struct slice){0});
 }
 
 /* ---------------------------------------------------------------- writes */
@@ -47,12 +42,20 @@ static void add_writes(struct exchange *exchange)
         exchange_note(exchange, outcome_of(error), areg_txn_detail(txn));
 }
 
+/* After a conflict within the library, this leads to another try. */
+static void end_try(struct exchange *exchange)
+{
+    if (!exchange->outcome)
+        add_writes(exchange);
+    exchange->take = take_try;
+    exchange_resume(exchange, is_commit(exchange) && !exchange->outcome ? AREG_WRITE : AREG_LEAVE, (struct slice){0});
+}
+
 /* ---------------------------------------------------------------- reads */
 
 static void check_tag(struct exchange *exchange, const struct step *step, const struct areg_entry *entry)
 {
-    if (step->has_tag ? entry->data && entry->tag.z == step->tag.z && entry->tag.writer == step->tag.writer
-                      : !entry->data)
+    if (step->has_tag ? entry->tag.z == step->tag.z && entry->tag.writer == step->tag.writer : !entry->data)
         return;
     exchange->failed_key = step->key;
     if (step->kind == STEP_RECHECK)
@@ -76,47 +79,66 @@ static void print_entry(struct json_writer *json, const struct areg_entry *entry
     json_end_object(json);
 }
 
+/* The index of the key, or `count`. */
+static size_t find_key(const struct areg_key *keys, size_t count, struct slice key)
+{
+    size_t i = 0;
+    while (i < count && !slice_equal(slice_borrow(keys[i].key, keys[i].key_bytes), key))
+        i++;
+    return i;
+}
+
 static void take_reads(struct exchange *exchange);
 
-static void read_on(struct exchange *exchange)
+static void read_keys(struct exchange *exchange)
 {
-    const struct plan *plan = exchange->plan;
-    struct areg_key keys[READ_COUNT_MAX];
-    const size_t count = u64_min(plan->read_count - exchange->done_count, READ_COUNT_MAX);
-    if (exchange->outcome || count == 0) {
-        if (!exchange->outcome)
-            add_writes(exchange);
-        end_try(exchange);
-        return;
+    struct areg_key keys[STEP_READ_COUNT_MAX];
+    size_t count = 0;
+    for (struct step *step = exchange->plan->steps; step < exchange->plan->steps + exchange->plan->read_count; step++) {
+        step->entry_index = find_key(keys, count, step->key);
+        if (step->entry_index == count)
+            keys[count++] = (struct areg_key){.key = step->key.at, .key_bytes = step->key.bytes};
     }
-    for (size_t i = 0; i < count; i++) {
-        const struct slice key = plan->steps[exchange->done_count + i].key;
-        keys[i] = (struct areg_key){.key = key.at, .key_bytes = key.bytes};
-    }
-    const struct areg_call_request request = {
-        .kind = AREG_CALL_TXN_GET, .txn = exchange->call->txn, .keys = keys, .key_count = count};
+    const struct areg_call_request request = {.kind = AREG_CALL_TXN_GET,
+                                              .txn = exchange->call->txn,
+                                              .keys = keys,
+                                              .key_count = count,
+                                              .bytes_max = exchange->read_bytes_max};
     exchange_call(exchange, request, take_reads);
+}
+
+/* False: see exchange_reserve(). */
+static bool use_entries(struct exchange *exchange, const struct areg_entry *entries)
+{
+    const struct step *end = exchange->plan->steps + exchange->plan->read_count;
+    uint64_t bytes = 0;
+    for (const struct step *step = exchange->plan->steps; step < end; step++)
+        bytes += step->kind == STEP_READ ? entries[step->entry_index].data_bytes : 0;
+    if (bytes > READ_BYTES_MAX)
+        exchange_note(exchange, OUTCOME_TOO_BIG, "the values that a transaction reads can have at most 16 MiB");
+    else if (!exchange_reserve(exchange, JSON_COPY_COUNT * bytes))
+        return false;
+    for (const struct step *step = exchange->plan->steps; !exchange->outcome && step < end; step++)
+        if (step->kind == STEP_READ)
+            print_entry(&exchange->json, &entries[step->entry_index]);
+        else
+            check_tag(exchange, step, &entries[step->entry_index]);
+    return true;
 }
 
 static void take_reads(struct exchange *exchange)
 {
     const struct areg_call *call = exchange->inner_call;
-    for (size_t i = 0; i < call->count; i++)
-        exchange->read_bytes += call->entries[i].data_bytes;
+    if (call->error == AREG_ETOOBIG && exchange->read_bytes_max < READ_BYTES_MAX) {
+        exchange->read_bytes_max *= READ_BYTES_FACTOR;
+        if (exchange_reserve(exchange, JSON_COPY_COUNT * exchange->read_bytes_max))
+            read_keys(exchange);
+        return;
+    }
     if (call->error)
         exchange_note(exchange, call->error == AREG_ESTALE ? OUTCOME_CONFLICT : outcome_of(call->error), call->detail);
-    else if (exchange->read_bytes > READ_BYTES_MAX)
-        exchange_note(exchange, OUTCOME_TOO_BIG, "the values that a transaction reads can have at most 16 MiB");
-    else if (!exchange_reserve(exchange, JSON_COPY_COUNT * exchange->read_bytes))
-        return;
-    for (size_t i = 0; !exchange->outcome && i < call->count; i++) {
-        const struct step *step = &exchange->plan->steps[exchange->done_count++];
-        if (step->kind == STEP_READ)
-            print_entry(&exchange->json, &call->entries[i]);
-        else
-            check_tag(exchange, step, &call->entries[i]);
-    }
-    read_on(exchange);
+    if (call->error || use_entries(exchange, call->entries))
+        end_try(exchange);
 }
 
 /* ---------------------------------------------------------------- tries */
@@ -124,11 +146,8 @@ static void take_reads(struct exchange *exchange)
 static void print_tags(struct json_writer *json, const struct plan *plan, const struct areg_call *call)
 {
     for (size_t i = plan->read_count; i < plan->count && plan->steps[i].kind != STEP_PUSH; i++) {
-        struct areg_tag tag = {0};
-        for (const struct areg_key *key = call->keys; key < call->keys + call->count; key++)
-            if (slice_equal(slice_borrow(key->key, key->key_bytes), plan->steps[i].key))
-                tag = key->tag;
-        json_tag(json, NULL, tag);
+        const size_t index = find_key(call->keys, call->count, plan->steps[i].key);
+        json_tag(json, NULL, index < call->count ? call->keys[index].tag : (struct areg_tag){0});
     }
 }
 
@@ -147,12 +166,15 @@ static void begin_try(struct exchange *exchange)
 {
     exchange->outcome = OUTCOME_OK;
     exchange->failed_key = (struct slice){0};
-    exchange->done_count = exchange->read_bytes = 0;
+    exchange->read_bytes_max = u64_max(exchange->read_bytes_max, READ_BYTES_FIRST);
     if (!exchange_begin_json(exchange))
         return;
     json_bool(&exchange->json, "repeated", false);
     json_begin_array(&exchange->json, is_commit(exchange) ? "tags" : "entries");
-    read_on(exchange);
+    if (exchange->plan->read_count > 0)
+        read_keys(exchange);
+    else
+        end_try(exchange);
 }
 
 static void take_try(struct exchange *exchange)

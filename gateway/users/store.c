@@ -49,6 +49,19 @@ bool user_place_open(const struct call *call, struct user_place place, struct ar
     return !error;
 }
 
+bool user_place_is_open(struct areg_client *client, struct areg_tag tag)
+{
+    const struct areg_op_options quick = {.timeout_ms = STAT_TIMEOUT_MS};
+    struct areg_tag found;
+    struct areg_client *clone = NULL;
+    const bool is_open =
+        areg_clone(&clone, client) == AREG_OK && areg_use_pool(clone, "") == AREG_OK &&
+        areg_stat(clone, USER_TABLE_KEY, strlen(USER_TABLE_KEY), &quick, &found, &(uint64_t){0}) == AREG_OK &&
+        found.z == tag.z && found.writer == tag.writer;
+    areg_close(clone);
+    return is_open;
+}
+
 enum areg_error user_table_read(struct areg_client *client, struct areg_tag *known, struct user_table **table,
                                 char why[WHY_TEXT_BYTES])
 {
@@ -171,6 +184,8 @@ enum areg_error user_store_start(struct user_store *store, char why[WHY_TEXT_BYT
     const enum areg_error error = look(store, why);
     if (error && error != AREG_EUNAVAIL)
         return error;
+    if (!error && store->view.table->count > 0 && user_place_is_open(store->client, store->tag))
+        return why_fail(why, AREG_EINVAL, USERS_OPEN_TEXT);
     handles_refresh(&store->handles, store->client);
     store->is_running = pthread_create(&store->thread, NULL, run, store) == 0;
     return store->is_running ? AREG_OK : why_fail(why, AREG_EIO, "cannot start a thread");

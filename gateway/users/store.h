@@ -14,6 +14,9 @@
 
 #define USERS_POOL_DEFAULT "users"
 #define USERS_UNKNOWN_TEXT "the gateway cannot read the users from the cluster; try again"
+#define USERS_OPEN_TEXT                                                                                                \
+    "the users need a pool of their own, not one of the cluster file: areg-reconfig pool create users "                \
+    "--transactional --shards 1"
 
 /** Where the users are. */
 struct user_place {
@@ -57,6 +60,8 @@ enum user_verdict { VERDICT_YES, VERDICT_NO, VERDICT_WAIT, VERDICT_UNKNOWN };
 /** Like call_open(), for the pool of the users, and with their key. */
 bool user_place_open(const struct call *call, struct user_place place, struct areg_client **client,
                      enum exit_code *code);
+/** Whether a request without a pool reaches the table that has this tag. False also without an answer. */
+bool user_place_is_open(struct areg_client *client, struct areg_tag tag);
 /** Read the table. `*table` stays NULL after an error, and also if `known` is not NULL and is still its tag. */
 enum areg_error user_table_read(struct areg_client *client, struct areg_tag *known, struct user_table **table,
                                 char why[WHY_TEXT_BYTES]) MUST_USE;

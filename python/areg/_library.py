@@ -241,7 +241,7 @@ class CRequest(ctypes.Structure):
         ("part_count", c_size_t),
         ("order_key", c_char_p),
         ("order_key_bytes", c_size_t),
-        ("partition_count", c_uint64),
+        *_fields(c_uint64, "partition_count bytes_max"),
     ]
 
 

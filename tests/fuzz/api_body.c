@@ -13,7 +13,7 @@ static void read_plan(struct slice body, enum areg_call_kind kind)
     struct fields fields = {0};
     json_t *document = fields_parse(&fields, body, JSON_ITEM_COUNT_MAX);
     struct plan *plan = document ? plan_read(&fields, document, kind) : NULL;
-    CHECK(!plan == (fields.why[0] != 0));
+    CHECK(!plan == (fields.why[0] != 0) && (!plan || plan->read_count <= STEP_READ_COUNT_MAX));
     /* The rights depend on this order, and a read must have no write. */
     for (size_t i = 0; plan && i < plan->count; i++) {
         const struct step *step = &plan->steps[i];

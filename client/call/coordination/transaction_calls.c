@@ -11,6 +11,7 @@
 #include "core/plant.h"
 #include "core/register/key.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +47,7 @@ struct transact {
     struct pushes *pushes;  /* NULL: no commit with jobs runs */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
+    uint64_t fetched_bytes;
     size_t read_count;
     struct slice *reads; /* counted; the keys to read, and later their values */
     struct areg_entry *entries;
@@ -87,10 +89,25 @@ static bool is_about_key(enum areg_error error)
 
 static void drive(struct machine *machine);
 
+/* A value past the limit is dropped as it arrives. */
+static void limit_bytes(struct machine *machine, struct client_done *done)
+{
+    if (machine->request.kind != AREG_CALL_TXN_GET || machine->request.bytes_max == 0 || done->error ||
+        done->kind != CLIENT_GET)
+        return;
+    machine->transact->fetched_bytes += done->value_bytes;
+    if (machine->transact->fetched_bytes <= machine->request.bytes_max)
+        return;
+    done->error = AREG_ETOOBIG;
+    snprintf(done->detail, sizeof done->detail, "the values have more than %" PRIu64 " bytes together",
+             machine->request.bytes_max);
+}
+
 static void after_operation(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct transact *transact = machine->transact;
     if (outcome->done) {
+        limit_bytes(machine, outcome->done);
         transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
         transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
         if (outcome->error == AREG_EBUSY)

@@ -64,7 +64,7 @@ static int start(void **state)
                                .users_lock = PTHREAD_MUTEX_INITIALIZER,
                                .handles = {.lock = PTHREAD_MUTEX_INITIALIZER, .hub_count = 1},
                                .expirer = {.lock = PTHREAD_MUTEX_INITIALIZER, .woken = PTHREAD_COND_INITIALIZER}};
-    admission_init(&gateway.admission, GATEWAY_BYTES_MIN, 20);
+    admission_init(&gateway.admission, GATEWAY_BYTES_MIN, 20, false);
     add_users();
     pool_put_bucket("bucket", BUCKET_ID);
     pool_put("bucket/key", (struct s3_label){.bucket_id = BUCKET_ID});
