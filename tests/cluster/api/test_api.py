@@ -158,6 +158,26 @@ class Api(unittest.TestCase):
         self.assertEqual(refusal["key"], "price")
         self.api.get("kv/offer").expect("not_found")
 
+    def test_a_transaction_may_name_a_key_more_than_once(self):
+        a, b = ({"key": key, "tag": self.api.post("kv", key, key=key).json()["tag"]} for key in ("twice/a", "twice/b"))
+        entries = self.api.post("txn/read", {"reads": [b] * 128, "keys": [{"key": a["key"]}, {"key": b["key"]}] * 64})
+        self.assertEqual(entries.json()["entries"], [each | {"value": each["key"]} for each in (a, b)] * 64)
+        commit = {"reads": [a, a], "writes": [{"key": a["key"], "value": value} for value in ("first", "last")]}
+        self.api.post("txn/commit", commit | {"conditions": [a, a | {"tag": None}]}).expect("stale")
+        tags = self.api.post("txn/commit", commit | {"conditions": [b, a]}).json()["tags"]
+        self.assertEqual(tags, [self.api.get("stat/twice/a").json()["tag"]] * 2)
+        self.assertEqual(self.api.get("kv/twice/a").body, b"last")
+
+    def test_the_tag_of_a_key_without_a_value_is_a_condition(self):
+        self.api.post("kv/absent/deleted", b"x").expect()
+        self.api.post("delete/absent/deleted").expect()
+        for key in "absent/new", "absent/deleted":
+            commit = {"conditions": [{"key": key, "tag": self.api.get("kv", key=key).json("not_found")["tag"]}],
+                      "writes": [{"key": key, "value": "x"}]}
+            self.api.post("txn/commit", commit).expect()
+            self.api.post("delete", key=key).expect()
+            self.api.post("txn/commit", commit).expect("stale")
+
     def test_a_log_is_appended_to_read_and_trimmed(self):
         def values(route, **options):
             return "".join(record["value"] for record in self.api.get(route, **options).json()["records"])

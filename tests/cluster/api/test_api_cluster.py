@@ -140,6 +140,15 @@ class PausedPool(ApiTest):
         self.await_success("POST", "kv/after", pool="lone")
         self.assertEqual({key for key in self.written(self.api) if errors.get(key) == "unavailable"}, set())
 
+    def test_a_revoked_key_ends_a_put_that_waits_for_a_quorum_as_unknown(self):
+        token = self.api.post("user/add/leaver", {"admin": True}).json()["token"]
+        before = self.api.metric("received_bytes")
+        put = self.begin("POST", "kv/before", b"y", token=token, pool="lone", timeout="10m")
+        self.api.await_metric("received_bytes", before + 1)
+        self.api.post("user/delete/leaver").expect()
+        put.socket.settimeout(10)
+        put.reply().expect("unknown")
+
     def test_sigterm_lets_running_writes_finish(self):
         writes = self.begin_writes("1m")
         with begin(self.api, "GET", "watch/elsewhere") as watch:

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import resource
+import select
 import sys
 import time
 import unittest
@@ -13,7 +14,7 @@ import unittest
 import api_harness
 import harness
 from api_harness import Gateway
-from api_requests import MIB, SAMPLES, Exchange, await_waiting, begin, head
+from api_requests import MIB, SAMPLES, Exchange, await_waiting, begin, head, metric
 from s3_harness import in_parallel
 
 LEAST_MIB = 256  # of --memory
@@ -33,8 +34,8 @@ def shared_users():
 
 
 class WithinMemory(unittest.TestCase):
-    def start(self, memory_mib, **options):
-        flags = [] if memory_mib == DEFAULT_MIB else ["--memory", f"{memory_mib}MiB"]
+    def start(self, memory_mib, *flags, **options):
+        flags += () if memory_mib == DEFAULT_MIB else ("--memory", f"{memory_mib}MiB")
         self.api = self.enterContext(Gateway(shared_users(), *flags, **options))
         self.addCleanup(self.assert_within, memory_mib)
 
@@ -42,6 +43,10 @@ class WithinMemory(unittest.TestCase):
         self.api.get("keys", limit=1).expect()
         print(f"peak {self.api.peak_bytes() // MIB} MiB", end=" ", file=sys.stderr)
         self.assertLess(self.api.peak_bytes(), memory_mib * MIB)
+
+    def cpu_s(self):
+        fields = pathlib.Path(f"/proc/{self.api.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def begin(self, *arguments, **options):
         return self.enterContext(begin(self.api, *arguments, **options))
@@ -66,7 +71,7 @@ class BadInput(WithinMemory):
         self.assertIn(word.lower(), document["message"].lower())
 
     def test_a_bad_parameter_is_named(self):
-        times = ["", "5", "-1s", "1 parsec", "nans", "1e999s", "9" * 30 + "s", "1s%00"]
+        times = ["", "5", "-1s", "1%20parsec", "nans", "1e999s", "9" * 30 + "s", "1s%00"]
         numbers = ["", "x", "-1", "1.5", "0x10", "1%00", "%201", 2**64]
         cases = {
             ("POST", "kv/bad", "ttl"): [*times, "0s", "40000d"],
@@ -179,10 +184,23 @@ class BadInput(WithinMemory):
         self.assert_refused(Exchange(self.api, chunked + chunks), "too_big")
         self.assert_refused(begin(self.api, "POST", "kv/bad", headers={"x": "a" * 14 * 1024}), "too_big", "head")
 
+    def assert_malformed(self, exchange, word, bare_status):
+        """From version 1.0 on, libmicrohttpd gives that status by itself. tearDown() looks for an effect."""
+        with exchange:
+            exchange.socket.settimeout(AT_ONCE_S)
+            if "Areg-Error" in exchange.response.headers:
+                self.assert_refused(exchange, "invalid", word)
+            else:
+                self.assertEqual(exchange.reply().status, bare_status)
+
     def test_an_unclear_length_is_refused(self):
-        for headers in ({"content-length": 2}, {"Transfer-Encoding": "chunked"}, {"Transfer-Encoding": "gzip"}):
-            with self.subTest(headers=headers):
-                self.assert_refused(begin(self.api, "POST", "kv/bad", b"x", headers), "invalid", "Content-Length")
+        post = functools.partial(begin, self.api, "POST", "kv/bad", b"x")
+        self.assert_refused(post({"Transfer-Encoding": "chunked"}), "invalid", "Content-Length")
+        self.assert_malformed(post({"content-length": 2}), "Content-Length", 400)
+        self.assert_malformed(post({"Transfer-Encoding": "gzip"}), "Content-Length", 501)
+
+    def test_a_raw_space_in_a_bad_parameter_is_refused(self):
+        self.assert_malformed(begin(self.api, "POST", "kv/bad?ttl=1 parsec"), "ttl", 301)  # to the URI with %20
 
     def test_the_http_library_refuses_malformed_and_endless_requests(self):
         def post(name, value):
@@ -259,6 +277,21 @@ class LargeValues(WithinMemory):
         for reader in readers:
             reader.reply().expect("too_big")
 
+    def test_a_transaction_reads_values_of_each_size_and_commits_once(self):
+        for size in 32 * 1024 + 1, MIB // 2, MIB // 2 + 1, 8 * MIB:  # The gateway tries 64 KiB, 1 MiB and 16 MiB.
+            with self.subTest(size=size):
+                values = {f"steps/{size}/{letter}": letter * size for letter in "ab"}
+                reads = [{"key": key, "tag": self.api.post("kv", value, key=key).json()["tag"]}
+                         for key, value in values.items()]
+                entries = self.api.post("txn/read", {"keys": [{"key": key} for key in values]}).json()["entries"]
+                self.assertTrue(entries == [read | {"value": values[read["key"]]} for read in reads])
+                self.api.post("txn/commit", {"reads": reads, "jobs": [{"queue": f"steps{size}", "value": ""}]}).expect()
+                self.assertEqual(self.api.get(f"queue/count/steps{size}").json()["waiting"], 1)
+
+    def test_a_value_that_a_transaction_asks_for_again_counts_again(self):
+        self.api.post("kv/again", bytes(MIB)).expect()
+        self.api.post("txn/read", {"keys": [{"key": "again"}] * 17}).expect("too_big")
+
     def test_a_watch_of_a_prefix_sends_more_than_fits_into_the_memory(self):
         keys = [f"catalog/{number:02}" for number in range(self.count * 8)]
         for key in keys:
@@ -277,10 +310,6 @@ class LargeValues(WithinMemory):
 
 class Crowds(WithinMemory):
     GROUP = 50  # clients of one shared prefix or queue
-
-    def cpu_s(self):
-        fields = pathlib.Path(f"/proc/{self.api.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def count_of(self, folder):
         return len(os.listdir(f"/proc/{self.api.process.pid}/{folder}"))
@@ -346,6 +375,114 @@ class Crowds(WithinMemory):
         self.api.post("kv/crowded", b"x").expect()
         for watch in watches:
             self.assertEqual((watch.until_current() or [watch.event()])[0][1]["value"], "x")
+
+    def test_a_large_value_reaches_2000_watches_and_ends_none(self):
+        self.start(DEFAULT_MIB)
+        watches = [self.begin("GET", "watch/popular") for _ in range(2000)]
+        for watch in watches:
+            watch.until_current()
+        for value in "v" * 100 * 1024, "small":
+            self.api.post("kv/popular", value).expect()
+            for watch in watches:
+                event, data = watch.event()
+                self.assertTrue(event == "put" and data["value"] == value, data.get("message"))
+
+    def test_watches_of_a_prefix_end_while_their_keys_do_not_fit(self):
+        def watch_all():
+            watch = self.begin("GET", "watch", prefix="wide/")
+            if watch.response.status != 200:
+                return watch, watch.reply().headers["Areg-Error"]
+            while (event := watch.event())[0] == "put":
+                pass
+            return watch, event[1].get("error")
+
+        self.start(LEAST_MIB)
+        keys = [f"wide/{number}".ljust(1000) for number in range(1000)]
+        for first in range(0, len(keys), 50):
+            self.api.post("txn/commit", {"writes": [{"key": key, "value": ""} for key in keys[first:][:50]]}).expect()
+        watches, errors = zip(*(watch_all() for _ in range(20)))
+        self.assertEqual((errors[0], errors[-1], set(errors)), (None, "unavailable", {None, "unavailable"}))
+        self.api.post("kv", b"new", key=keys[0]).expect()
+        self.assertEqual(watches[0].event()[1]["value"], "new")
+        for watch in watches:
+            watch.close()
+        self.api.await_metric("connections|areg_s3_reserved_bytes", 0)
+        self.assertIsNone(watch_all()[1])
+
+
+class Lines(WithinMemory):
+    """Of the requests that wait for one key, only the first have a call."""
+
+    TURNS = 32
+    ROUTES = "queue/take", "lock/acquire", "lease/acquire"
+
+    def setUp(self):
+        self.start(DEFAULT_MIB, "--hubs", "1")  # Each hub has its own lines.
+
+    def line_up(self, route, key, count):
+        before = metric(self.api, "waiters")
+        waiters = [self.begin("POST", route, key=key, wait="10m", lease="1h") for _ in range(count)]
+        await_waiting(self.api, before + count)
+        return waiters
+
+    def occupy(self, route, key):
+        """Makes the route wait. Returns what pass_on() needs."""
+        return None if route == "queue/take" else self.api.post(route, key=key, lease="1h").json()
+
+    def pass_on(self, route, key, held, waiters):
+        """Lets exactly one of the waiters succeed, removes it, and returns its reply."""
+        if route == "queue/take":
+            self.api.post("queue/push", key=key).expect()
+        else:
+            name = "token" if route == "lock/acquire" else "tag"
+            self.api.post(f"{route.replace('acquire', 'release')}/{key}?{name}={held[name]}").expect()
+        self.assertTrue(select.select([waiter.socket for waiter in waiters], [], [], api_harness.SECONDS_MAX)[0])
+        (winner,) = (waiter for waiter in waiters if waiter.has_reply())
+        waiters.remove(winner)
+        return winner.reply().json()
+
+    def test_2000_takes_of_one_queue_get_one_job_each_for_little_work(self):
+        takes = self.line_up("queue/take", "long-line", 2000)
+        before_s = self.cpu_s()
+        for number in range(50):
+            self.api.post("queue/push/long-line", str(number), timeout="1m").expect()
+        await_waiting(self.api, len(takes) - 50)
+        self.assertLess((self.cpu_s() - before_s) / 50, 0.01)  # With a call for each take, it is several times that.
+        for first in range(50, len(takes), 50):
+            jobs = [{"queue": "long-line", "value": str(number)} for number in range(first, first + 50)]
+            self.api.post("txn/commit", {"jobs": jobs}, timeout="1m").expect()
+        self.assertEqual(sorted(int(take.reply().json()["value"]) for take in takes), list(range(len(takes))))
+
+    def test_a_lock_or_lease_passes_through_its_whole_line(self):
+        for route in self.ROUTES[1:]:
+            key = f"whole/{route}"
+            held = self.occupy(route, key)
+            waiters = self.line_up(route, key, 2 * self.TURNS + 1)
+            while waiters:
+                former, held = held, self.pass_on(route, key, held, waiters)
+                self.assertGreater(int(held["token"]), int(former["token"]))
+
+    def test_a_wait_ends_in_time_far_back_in_the_line(self):
+        for route, error in zip(self.ROUTES, ["not_found", "busy", "busy"]):
+            key = f"late/{route}"
+            self.occupy(route, key)
+            self.line_up(route, key, 2 * self.TURNS)
+            began_s = time.monotonic()
+            self.api.post(route, key=key, wait="300ms").expect(error)
+            self.assertTrue(0.3 <= time.monotonic() - began_s < AT_ONCE_S, route)
+
+    def test_clients_that_hang_up_leave_their_turns_to_the_rest_of_the_line(self):
+        for route in self.ROUTES:
+            key = f"left/{route}"
+            held = self.occupy(route, key)
+            first, second, third, stayers = (self.line_up(route, key, count) for count in [self.TURNS] * 3 + [3])
+            for leavers in third, first + second:  # without a turn; with one, or just getting one
+                before = metric(self.api, "waiters")
+                for waiter in leavers:
+                    waiter.close()
+                await_waiting(self.api, before - len(leavers))
+            while stayers:
+                held = self.pass_on(route, key, held, stayers)
 
 
 if __name__ == "__main__":

@@ -136,6 +136,13 @@ class OpenApi(WithGateway):
                 self.assert_described(sample.method, sample.route, sample.ask(self.api, "", **options), "unauthorized")
                 self.assert_described(sample.method, sample.route, sample.ask(self.api, **options))
 
+    def test_jobs_and_leases_have_at_most_the_described_size(self):
+        for route in "lease/acquire", "queue/push":
+            body = resolve(SPEC["paths"][f"/v1/{route}"]["post"]["requestBody"])
+            size = body["content"]["application/octet-stream"]["schema"]["maxLength"]
+            self.assertIn("64 KiB", self.api.post(f"{route}/size/{route}", bytes(size + 1)).json("too_big")["message"])
+            self.api.post(f"{route}/size/{route}", bytes(size)).expect()
+
     def test_jobs_in_every_state_are_listed_as_described(self):
         for delay in "0s", "0s", "1h":
             self.api.post("queue/push/states", b"\xff", delay=delay).expect()

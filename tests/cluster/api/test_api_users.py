@@ -160,6 +160,15 @@ class Rights(unittest.TestCase):
                 if error and access == "write":
                     self.assertEqual(self.entries(key, **named), [])
 
+    def test_a_user_without_a_right_in_the_pool_is_denied_a_transaction_before_its_body(self):
+        for route, (name, pool) in itertools.product(["txn/read", "txn/commit"], [
+                ("nothing", {}), ("pool-writer", {}), ("all-keys", {"pool": "catalog"})]):
+            with self.subTest(route=route, user=name):
+                options = {"token": self.by_name[name].token} | pool
+                self.api.post(route, {}, **options).expect("denied")
+                with begin(self.api, "POST", route, headers={"Content-Length": MIB}, **options) as exchange:
+                    exchange.reply().expect("denied")
+
     def test_one_forbidden_key_refuses_the_whole_transaction(self):
         own, token = {"key": "shop/whole", "value": "x"}, self.by_name["writer"].token
         for more in ({"writes": [own, {"key": "shop", "value": "x"}]}, {"writes": [{"key": "x", "delete": True}, own]},
@@ -360,6 +369,19 @@ class Revocation(unittest.TestCase):
             watch.until_current()
             self.assertEqual(watch.event()[1]["tag"], tag)
 
+    def test_an_upload_ends_and_frees_its_memory_when_its_key_is_revoked(self):
+        first, second = self.gateways
+        user = first.post("user/add/uploader", {"admin": True}).json()
+        uploads = [self.enterContext(begin(second, "POST", route, b"{", {"Content-Length": MIB}, token=user["token"]))
+                   for route in ("kv/uploaded", "txn/commit")]
+        second.await_metric("received_bytes", len(uploads))
+        first.post("user/revoke/uploader", access_key=user["access_key"]).expect()
+        for upload in uploads:
+            upload.socket.settimeout(4)  # less than any timeout of the gateway
+            self.assertRaises(ConnectionError, upload.reply)
+        second.await_metric("reserved_bytes", 0)
+        second.get("kv/uploaded").expect("not_found")
+
     def test_a_stream_ends_when_its_user_loses_the_right(self):
         first, second = self.gateways
         user = first.post("user/add/demoted", {"rights": [{"access": "read", "prefix": "demoted/"}]}).json()
@@ -458,6 +480,16 @@ class OwnCluster(unittest.TestCase):
             api.get("kv/users").expect("not_found")
             api.post("delete/users").expect()
         self.assertIn("root", listed(self.users))
+
+    def test_a_gateway_does_not_start_if_requests_without_a_pool_reach_its_users(self):
+        self.assertIn(b"a pool of their own", self.users.run("add", "misplaced", "--users-pool", "default").stderr)
+        sealing = ["env", f"AREG_SECURITY_VALUES={self.users.key_file}", harness.program("areg")]
+        table = must(harness.run([*sealing, "get", "--pool", "users", "users"], self.cluster.seeds)).stdout
+        must(harness.run([*sealing, "put", "users", "-"], self.cluster.seeds, table))
+        result = harness.run([harness.program("areg-gateway"), "serve", "--users-key", self.users.key_file,
+                              "--users-pool", "default", "--api", "127.0.0.1:0"], self.cluster.seeds, seconds_max=20)
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn(b"a pool of their own", result.stderr)
 
     def test_the_users_survive_an_export_and_an_import(self):
         user = self.users.add("shop", "--write-prefix", "shop/")
