@@ -128,14 +128,9 @@ static void a_right_covers_only_its_own_pool_and_what_begins_with_its_prefix(voi
         const char *prefix;
         bool may_read;
         bool may_write;
-    } cases[] = {{"", "shop/", true, true},
-                 {"", "shop/a", true, true},
-                 {"", "shop"},
-                 {"", "shop2/"},
-                 {"", ""},
-                 {"q", "shop/"},
-                 {"p2", "any"},
-                 {"p", "shop/", true}};
+    } cases[] = {{"", "shop/", true, true},    {"", "shop/a", true, true}, {"", "shop", false, false},
+                 {"", "shop2/", false, false}, {"", "", false, false},     {"q", "shop/", false, false},
+                 {"p2", "any", false, false},  {"p", "shop/", true, false}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const struct slice prefix = slice_of_text(cases[i].prefix);
         assert_int_equal(account_allows(&account, (struct key_right){false, cases[i].pool, prefix}), cases[i].may_read);

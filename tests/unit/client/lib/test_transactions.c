@@ -320,6 +320,20 @@ static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **stat
     set_faults(0);
 }
 
+static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one(void **state)
+{
+    (void)state;
+    const struct areg_key keys[] = {{.key = "x", .key_bytes = 1}, {.key = "y", .key_bytes = 1}};
+    struct areg_txn *txn;
+    assert_ok(finish(BEGIN(PUT, "x", .data = "12", .data_bytes = 2)));
+    assert_ok(finish(BEGIN(PUT, "y", .data = "345", .data_bytes = 3)));
+    assert_ok(areg_txn_begin(NULL, &txn));
+    assert_int_equal(finish(BEGIN(TXN_GET, "", .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 4)),
+                     AREG_ETOOBIG);
+    assert_ok(finish(BEGIN(TXN_GET, "", .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 5)));
+    areg_txn_free(txn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -334,6 +348,7 @@ int main(void)
         TEST(two_pools_and_too_many_bytes_are_refused_without_a_write),
         TEST(a_lock_that_fails_in_one_shard_frees_the_other_keys),
         TEST(commits_in_a_dead_pool_leave_tickets_to_those_of_another),
+        TEST(a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
