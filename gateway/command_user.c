@@ -78,6 +78,19 @@ static void take_rights(struct fields *fields, struct given_rights *given, struc
     }
 }
 
+static bool has_rights(const struct account *account)
+{
+    return account->is_admin || account->creates_buckets || account->right_count > 0 || account->read[0] ||
+           account->append[0] || account->write[0];
+}
+
+static void warn_of_patterns(const struct call *call, const struct account *account)
+{
+    for (const struct key_right *right = account->rights; right < account->rights + account->right_count; right++)
+        if (right->prefix.bytes > 0 && right->prefix.at[right->prefix.bytes - 1] == '*')
+            call_warn(call, "a prefix is no pattern, so \"%s\" allows only keys with that star", right->prefix.at);
+}
+
 static void take_variable(struct fields *fields, const char *name, char *to, size_t room_bytes)
 {
     const char *value = secure_getenv(name);
@@ -172,9 +185,11 @@ static enum exit_code commit(struct call *call, struct change *change)
     else
         code = fields->error ? call_fail_error(call, fields->error, "%s", fields->why) : EXIT_CODE_OK;
     areg_close(client);
-    if (!code)
-        print_change(call, &change->edit);
-    return code;
+    if (code)
+        return code;
+    warn_of_patterns(call, &change->edit.account);
+    print_change(call, &change->edit);
+    return EXIT_CODE_OK;
 }
 
 static enum exit_code run_add(struct call *call)
@@ -191,8 +206,7 @@ static enum exit_code run_add(struct call *call)
     take_rights(&change.fields, &given, account);
     make_key(&change.fields, takes_variables, &change.edit.key);
     code = commit(call, &change);
-    if (!code && !account->is_admin && !account->creates_buckets && account->right_count == 0 && !account->read[0] &&
-        !account->append[0] && !account->write[0])
+    if (!code && !has_rights(account))
         call_say(call, "%s has no rights yet; see areg-gateway user set --help", account->name);
     return code;
 }
@@ -206,6 +220,8 @@ static enum exit_code run_set(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     take_rights(&change.fields, &given, &change.edit.account);
+    if (!has_rights(&change.edit.account) && given.read.count == 0)
+        return call_fail_usage(call, "give all rights that the user is to have; for none at all: --read ''");
     return commit(call, &change);
 }
 
@@ -336,8 +352,9 @@ static const struct command steps[] = {
     {"del", "del [FLAG...] NAME", "delete a user",
      "Delete a user with its keys. Its data stays, and its buckets belong to the next user of this name.",
      "  areg-gateway user del shop\n", 1, 1, .run = run_del},
-    {"list", "list [FLAG...]", "list the users", "Print the access keys and the rights of each user.",
-     "  areg-gateway user list\n", 0, 0, .run = run_list},
+    {"list", "list [FLAG...]", "list the users",
+     "Print the access keys of each user, the older one first, and its rights.", "  areg-gateway user list\n", 0, 0,
+     .run = run_list},
 };
 
 static enum exit_code run_user(struct call *call)

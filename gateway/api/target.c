@@ -251,7 +251,9 @@ static void find_route(struct fields *fields, const char *method, const char *pa
         fields_fail(fields, AREG_EINVAL, "the method %.16s is not allowed here; use %s", method,
                     method_names_of(methods).text);
     else
-        fields_fail(fields, AREG_EINVAL, "the API has no path %.80s; a value, for example, is at /v1/kv/KEY", path);
+        fields_fail(fields, AREG_EINVAL,
+                    "the API has no path %.80s; a value is at /v1/kv/KEY, and a listing at /v1/keys?prefix=PREFIX",
+                    path);
 }
 
 static void read_uri(struct fields *fields, const struct target_text *text, struct target *target)

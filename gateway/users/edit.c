@@ -44,7 +44,10 @@ static void remove_key(struct fields *fields, struct account *account, const cha
         if (!text_is(account->keys[i].access_key, access_key))
             account->keys[kept_count++] = account->keys[i];
     if (kept_count == account->key_count)
-        fields_fail(fields, AREG_ENOTFOUND, "the user %s has no key with this access key", account->name);
+        fields_fail(
+            fields, AREG_ENOTFOUND,
+            "the user %s has no key with this access key; the list of users shows its keys, the older one first",
+            account->name);
     account->key_count = kept_count;
 }
 

@@ -116,7 +116,7 @@ done
 # A unit forbids writable code, unless the loader must write to the code of ISA-L.
 echo '__asm__(".text; .balign 8; .quad puts");' >"$work/relocated.c"
 echo 'int unused;' >"$work/plain.c"
-for case in plain:4 relocated:0; do
+for case in plain:5 relocated:0; do
     name=${case%:*}
     cc -shared -Wl,-z,notext -o "$work/$name.so" "$work/$name.c"
     cmake -DREADELF=readelf -DLIBRARY="$work/$name.so" -DOUTPUT="$work/$name" \

@@ -81,8 +81,8 @@ static enum exit_code add_value_key(const struct call *call, const char *path)
         json_text(&json, "file", path);
         json_end_document(&json);
     }
-    call_say(call, "added a key for values. Give the file to all clients as security.values, and keep a copy: "
-                   "without it, the values cannot be read");
+    call_say(call, "added a key for values. Give the file only to the clients that share these values, as "
+                   "security.values, or to gateways as --users-key. Keep a copy: without it, they cannot be read");
     return EXIT_CODE_OK;
 }
 

@@ -261,6 +261,8 @@ class Management(unittest.TestCase):
             self.assertIn(words.split()[1].encode(), result.stderr)
         await_status(self.api, second, 200)
         self.api.post("kv/shop/a", token=first["token"]).expect()
+        self.assertEqual(self.users.run("set", "shop").returncode, 2)
+        self.assertIn(b"no pattern", must(self.users.run("set", "shop", "--read-prefix", "shop/*")).stderr)
         must(self.users.run("set", "shop", "--read-prefix", ""))
         must(self.users.run("revoke", "shop", first["access_key"]))
         await_status(self.api, first, 401)

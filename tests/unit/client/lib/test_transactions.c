@@ -328,9 +328,11 @@ static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_high
     assert_ok(finish(BEGIN(PUT, "x", .data = "12", .data_bytes = 2)));
     assert_ok(finish(BEGIN(PUT, "y", .data = "345", .data_bytes = 3)));
     assert_ok(areg_txn_begin(NULL, &txn));
-    assert_int_equal(finish(BEGIN(TXN_GET, "", .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 4)),
-                     AREG_ETOOBIG);
-    assert_ok(finish(BEGIN(TXN_GET, "", .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 5)));
+    struct areg_call_request request =
+        REQUEST(TXN_GET, "", .struct_bytes = sizeof request, .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 4);
+    assert_int_equal(finish(begin(request)), AREG_ETOOBIG);
+    request.bytes_max = 5;
+    assert_ok(finish(begin(request)));
     areg_txn_free(txn);
 }
 
