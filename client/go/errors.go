@@ -1,6 +1,9 @@
 package areg
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // A Code is the name of an error. Test for one with [errors.Is].
 type Code string
@@ -39,7 +42,7 @@ type Error struct {
 
 func (e *Error) Error() string {
 	text := e.Code.Error() + ": " + e.Message
-	if e.cause != nil {
+	if e.cause != nil && !strings.Contains(text, e.cause.Error()) {
 		text += " (" + e.cause.Error() + ")"
 	}
 	return text

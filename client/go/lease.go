@@ -3,9 +3,13 @@ package areg
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 )
+
+// A shorter lease would hardly outlast its own request, and is most likely a number without a unit.
+const lengthMin = 100 * time.Millisecond
 
 // A Lease is a lock, a key or a job that this client holds. The client renews it
 // in the background, until it is released, abandoned or lost.
@@ -28,6 +32,7 @@ type Lease struct {
 }
 
 // Lock acquires a lock, which becomes free after length if this client dies.
+// The length is at least 100 ms.
 //
 // It waits, also through outages, until the context ends. The outcome is then
 // usually [ErrUnknown]: the lock may be held for one length. With the option
@@ -49,8 +54,9 @@ func (c *Client) Lease(
 func (c *Client) acquire(
 	ctx context.Context, kind, key string, value []byte, length time.Duration, options []Option,
 ) (*Lease, *item, error) {
-	if length <= 0 {
-		return nil, nil, invalid("the length of a lease must be positive")
+	if length < lengthMin {
+		return nil, nil, invalid(fmt.Sprintf(
+			"a lease must last at least %v, not %v; give it a unit, as in 10*time.Second", lengthMin, length))
 	}
 	route, refusal := kind+"/acquire", ErrBusy
 	if kind == "queue" {
@@ -67,7 +73,7 @@ func (c *Client) acquire(
 			r.waitEnd = end
 		}
 		var reply item
-		err := c.do(ctx, r, &reply)
+		err, failures := c.do(ctx, r, &reply), 1
 		if err == nil {
 			lease := &Lease{
 				Token: uint64(reply.Token), Tag: reply.Tag,
@@ -77,11 +83,12 @@ func (c *Client) acquire(
 				return lease, &reply, nil
 			}
 			isUnknown = true // The lease is useless, but its grant was an effect.
+			failures = 7     // Each grant is a write, so pause for 128 ms or more.
 		}
 		isUnknown = isUnknown || errors.Is(err, ErrUnknown)
 		code := lastCode(err)
 		mayChange := code == refusal || code == ErrLost || isTransient(err)
-		if mayChange && (!isLimited || time.Now().Before(end)) && pause(ctx, 1) {
+		if mayChange && (!isLimited || time.Now().Before(end)) && pause(ctx, failures) {
 			continue
 		}
 		if err = interrupted(err, ctx.Err()); isUnknown {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 )
@@ -168,4 +169,45 @@ func TestJobsCanBeListedRetriedAndDropped(t *testing.T) {
 	count, err := queue.Count(f.ctx)
 	f.ok(err)
 	f.equal(count, QueueCount{})
+}
+
+func TestALengthWithoutAUnitIsRefused(t *testing.T) {
+	f := setUp(t)
+	for _, err := range []error{
+		errorOf(f.client.Lock(f.ctx, f.key("lock"), 10)),
+		errorOf(f.client.Lease(f.ctx, f.key("lease"), nil, 99*time.Millisecond)),
+		errorOf(f.client.Queue(f.key("queue")).Take(f.ctx, 10)),
+	} {
+		f.fails(err, ErrInvalid)
+		f.equal(strings.Contains(err.Error(), "time.Second"), true)
+	}
+}
+
+func TestAGrantThatIsLostAtOnceIsRepeatedOnlyAfterAPause(t *testing.T) {
+	f := setUp(t)
+	relay, times := f.relay(), make(chan time.Time, 1000)
+	relay.set("lock/acquire", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		times <- time.Now()
+		<-time.After(lengthMin / 2) // So late that the client must renew.
+		_, _ = io.WriteString(w, `{"token":"1"}`)
+	})
+	relay.set("lock/renew", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		times <- time.Now()
+		w.Header().Set("Areg-Error", "stale")
+		w.WriteHeader(http.StatusPreconditionFailed)
+	})
+	client := f.connect(Config{URLs: []string{relay.URL}})
+	f.background(func(ctx context.Context) error { return errorOf(client.Lock(ctx, f.key("lock"), lengthMin)) })
+	receive(f, times)
+	lost := receive(f, times)
+	f.equal(receive(f, times).Sub(lost) >= 100*time.Millisecond, true)
+}
+
+func TestAnErrorNamesTheEndOfItsContextOnce(t *testing.T) {
+	f := setUp(t)
+	ctx, cancel := context.WithTimeout(f.ctx, 200*time.Millisecond)
+	defer cancel()
+	err := errorOf(f.client.Queue(f.key("queue")).Take(ctx, length))
+	f.fails(err, context.DeadlineExceeded)
+	f.equal(strings.Count(err.Error(), context.DeadlineExceeded.Error()), 1)
 }
