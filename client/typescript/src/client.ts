@@ -8,7 +8,9 @@ import { Log } from "./log.js";
 import { Queue } from "./queue.js";
 import { transact, type Committed, type RequestOptions, type Transaction } from "./transaction.js";
 import { watchEvents, type WatchEvent } from "./watch.js";
-import { bytes, decodeError, duration, optionalBytes, type Bytes, type ErrorJson, type WithBytes } from "./wire.js";
+import {
+  bytes, checkOptions, decodeError, duration, optionalBytes, toBuffer, type Bytes, type ErrorJson, type WithBytes,
+} from "./wire.js";
 
 export interface ClientOptions {
   /** The gateways (default: AREG_URL, separated by commas). */
@@ -68,6 +70,7 @@ export class Client {
   readonly #gateways: Gateways;
 
   constructor(options: ClientOptions = {}) {
+    checkOptions(options, ["urls", "token", "pool", "timeout", "ca"]);
     const { urls = (process.env.AREG_URL ?? "").split(","), token = process.env.AREG_TOKEN ?? "" } = options;
     this.#gateways = new Gateways({ ...options, urls, token, timeout: options.timeout ?? 5000 });
   }
@@ -97,13 +100,15 @@ export class Client {
   /** Returns the new tag. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<string> {
     const query = { key, ttl: duration(options.ttl) };
-    const call: Call = { kind: "write", route: "kv", query, headers: condition(options), body: Buffer.from(value) };
+    const headers = condition(options);
+    const call: Call = { kind: "write", route: "kv", query, headers, body: toBuffer(value), accepts: ["ttl", "ifTag"] };
     return (await this.#gateways.json<{ tag: string }>(call, options)).tag;
   }
 
   /** Returns the new tag. */
   async delete(key: Bytes, options: CallOptions & { ifTag?: string } = {}): Promise<string> {
-    const call: Call = { kind: "write", route: "delete", query: { key }, headers: condition(options) };
+    const headers = condition(options);
+    const call: Call = { kind: "write", route: "delete", query: { key }, headers, accepts: ["ifTag"] };
     return (await this.#gateways.json<{ tag: string }>(call, options)).tag;
   }
 
@@ -114,7 +119,7 @@ export class Client {
   ): AsyncGenerator<ListedKey, void> {
     const query = { prefix, after: options.after, values: options.values, limit: options.pageSize };
     for (let more = true; more; ) {
-      const call: Call = { kind: "read", route: "keys", query };
+      const call: Call = { kind: "read", route: "keys", query, accepts: ["after", "values", "pageSize"] };
       const page = await this.#gateways.json<{ entries: ListedJson[]; more: boolean }>(call, options);
       for (const json of page.entries) {
         const key = bytes(json, "key");
@@ -128,7 +133,8 @@ export class Client {
 
   /** Returns the new count. */
   async increment(key: Bytes, delta: bigint | number = 1, options: CallOptions & { ttl?: number } = {}) {
-    const call: Call = { kind: "write", route: "counter", query: { key, delta, ttl: duration(options.ttl) } };
+    const query = { key, delta, ttl: duration(options.ttl) };
+    const call: Call = { kind: "write", route: "counter", query, accepts: ["ttl"] };
     return BigInt((await this.#gateways.json<{ count: string }>(call, options)).count);
   }
 
@@ -140,8 +146,8 @@ export class Client {
   }
 
   /** Gives the key this value while the lease is held. Throws "busy" if the key still has a value after `wait`. */
-  lease(key: Bytes, value: Bytes, options: LeaseOptions = {}): Promise<Lease> {
-    const call = { route: "lease/acquire", query: { key }, body: Buffer.from(value) };
+  async lease(key: Bytes, value: Bytes, options: LeaseOptions = {}): Promise<Lease> {
+    const call = { route: "lease/acquire", query: { key }, body: toBuffer(value) };
     return Lease.acquire(this.#gateways, call, "busy", options, (reply: { tag: string; token: string }, terms) =>
       new Lease({ ...terms, family: "lease", holder: { key, tag: reply.tag }, token: reply.token }));
   }
@@ -155,7 +161,7 @@ export class Client {
 
   async fencedPut(key: Bytes, token: bigint, value: Bytes, options: CallOptions = {}): Promise<void> {
     // Not repeatable: a late first try could replace the holder's next value.
-    const call: Call = { kind: "write", route: "fenced/put", query: { key, token }, body: Buffer.from(value) };
+    const call: Call = { kind: "write", route: "fenced/put", query: { key, token }, body: toBuffer(value) };
     await this.#gateways.json(call, options);
   }
 
@@ -177,6 +183,7 @@ export class Client {
 
   /** The present values, and then their changes. With `prefix`, those of all keys that begin with `key`. */
   watch(key: Bytes, options: CallOptions & { prefix?: boolean } = {}): AsyncGenerator<WatchEvent, void> {
-    return watchEvents(this.#gateways.stream("watch", options.prefix ? { prefix: key } : { key }, options));
+    const query = options.prefix ? { prefix: key } : { key };
+    return watchEvents(this.#gateways.stream({ route: "watch", query, accepts: ["prefix"] }, options));
   }
 }

@@ -3,13 +3,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { AregError, asUnknown, describe, hasCode, ignore, type ErrorCode } from "./error.js";
 import { Exchange, onAbort, readEvents, readJson, type Response } from "./http.js";
-import { decodeError, duration, encodeQuery, type ErrorJson, type Query } from "./wire.js";
+import { checkOptions, decodeError, duration, encodeQuery, type ErrorJson, type Query } from "./wire.js";
 
 export interface CallOptions {
   signal?: AbortSignal;
   /** Milliseconds for one try, and for starting further tries (default: that of the client). */
   timeout?: number;
 }
+
+export const CALL_OPTIONS = ["signal", "timeout"];
 
 export interface Settings {
   urls: readonly string[];
@@ -24,6 +26,8 @@ export interface Call {
   kind: "read" | "write" | "repeatable";
   route: string;
   query?: Query;
+  /** The options that the caller may pass besides those of CallOptions. */
+  accepts?: readonly string[];
   headers?: Record<string, string>;
   /** A read with a body is a POST, too. */
   body?: Buffer;
@@ -82,7 +86,9 @@ export class Gateways {
   }
 
   /** Tries each gateway at least once, and goes on until the timeout. `decode` runs within the try's deadline. */
-  async send<T>(call: Call, { signal, timeout = this.timeout }: CallOptions, decode: Decode<T>): Promise<T> {
+  async send<T>(call: Call, options: CallOptions, decode: Decode<T>): Promise<T> {
+    checkOptions(options, [...(call.accepts ?? []), ...CALL_OPTIONS]);
+    const { signal, timeout = this.timeout } = options;
     if (!(timeout > 0 && timeout <= 600_000)) throw new AregError("invalid", "timeout must be from 1 to 600000 ms");
     const waitUntil = call.wait?.until ?? 0;
     const retryUntil = Math.max(performance.now() + timeout, waitUntil);
@@ -109,12 +115,12 @@ export class Gateways {
   }
 
   /**
-   * The server-sent events of a route, through any number of connections. Each uses `query` as it is then.
+   * The server-sent events of a route, through any number of connections. Each uses `call.query` as it is then.
    * Between two connections comes the event "lost", whose data is an AregError.
    */
-  async *stream(route: string, query: Query, options: CallOptions): AsyncGenerator<[string, unknown], never> {
+  async *stream(call: Omit<Call, "kind">, options: CallOptions): AsyncGenerator<[string, unknown], never> {
     const { signal } = options;
-    const open = () => this.send({ kind: "read", route, query }, options, (response, sent, gateway) =>
+    const open = () => this.send({ ...call, kind: "read" }, options, (response, sent, gateway) =>
       ({ response, sent, gateway }));
     let connection = await open();
     for (let failures = 0; ; ) {

@@ -1,5 +1,7 @@
 // The public names of the package.
 
+/// <reference types="node" preserve="true" />
+
 export { Client } from "./client.js";
 export type { ClientOptions, Entry, ListedKey, PutOptions, Stat } from "./client.js";
 export { AregError } from "./error.js";

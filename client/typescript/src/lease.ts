@@ -7,7 +7,7 @@ import { readJson } from "./http.js";
 import { duration, type Query } from "./wire.js";
 
 export interface LeaseOptions extends CallOptions {
-  /** Milliseconds for which it is held without a renewal (default: 10000). */
+  /** Milliseconds for which it is held without a renewal (default: 10000, at least 100). */
   lease?: number;
   /** Milliseconds to wait for it (default: Infinity). */
   wait?: number;
@@ -25,6 +25,8 @@ export interface Grant {
   sent: Sent;
 }
 
+const LEASE_MS_MIN = 100; // Less would hardly outlast its own request, and is most likely meant as seconds.
+const PAUSE_MS = 100; // After a grant that was lost at once. Each grant is a write.
 const CHECK_MS_MAX = 1000; // Timers do not count the time for which the machine was suspended.
 
 /** A lock, a lease or a job that this client holds. It keeps the process alive until it is released or lost. */
@@ -78,25 +80,31 @@ export class Lease {
     return this.end("release", {}, options);
   }
 
+  /** Each name in `query` is that of an option. */
   protected async end(action: string, query: Query, options: CallOptions): Promise<void> {
     this.#stop();
     const { gateways, family, holder } = this.#grant;
-    await gateways.json({ kind: "repeatable", route: `${family}/${action}`, query: { ...holder, ...query } }, options);
+    const call: Call = { kind: "repeatable", route: `${family}/${action}`, query: { ...holder, ...query } };
+    await gateways.json({ ...call, accepts: Object.keys(query) }, options);
   }
 
   /** Waits for a grant that still has time left, and starts to keep it. */
   static async acquire<Reply, Held extends Lease>(
     gateways: Gateways,
-    call: Pick<Call, "route" | "query" | "body">,
+    call: Pick<Call, "route" | "query" | "body" | "accepts">,
     pending: "busy" | "not_found",
     options: LeaseOptions,
     create: (reply: Reply, terms: Pick<Grant, "gateways" | "lease" | "sent">) => Held,
   ): Promise<Held> {
     const { lease = 10_000, wait = Infinity, autoRenew = true, signal } = options;
     if (Number.isNaN(wait)) throw new AregError("invalid", "wait must be a number of milliseconds");
+    if (!(lease >= LEASE_MS_MIN)) {
+      throw new AregError("invalid", `lease is in milliseconds, and must be at least ${LEASE_MS_MIN}, not ${lease}`);
+    }
     const until = performance.now() + wait;
     const query = { ...call.query, lease: duration(lease) };
-    const poll: Call = { ...call, query, kind: "repeatable", wait: { until, pending } };
+    const accepts = ["lease", "wait", "autoRenew", ...(call.accepts ?? [])];
+    const poll: Call = { ...call, query, accepts, kind: "repeatable", wait: { until, pending } };
     let wasGranted = false;
     try {
       for (;;) {
@@ -108,8 +116,10 @@ export class Lease {
           if (held.#age() > lease / 3) await held.renew({ signal });
           if (held.left === 0) throw new AregError("stale", "the lease has ended before its reply came");
         } catch (error) {
-          if (hasCode(error, "stale", "not_found", "unavailable", "unknown") && performance.now() < until) continue;
-          throw error;
+          const mayChange = hasCode(error, "stale", "not_found", "unavailable", "unknown");
+          if (!mayChange || performance.now() >= until) throw error;
+          await sleep(PAUSE_MS, undefined, { signal }).catch(() => undefined); // The next send() reports an abort.
+          continue;
         }
         held.#checkTime();
         if (autoRenew) void held.#keep();

@@ -1,7 +1,7 @@
 // Logs.
 
 import type { Call, CallOptions, Gateways } from "./gateways.js";
-import { bytes, toBase64, type Bytes, type WithBytes } from "./wire.js";
+import { bytes, toBase64, toBuffer, type Bytes, type WithBytes } from "./wire.js";
 
 export interface LogRecord {
   position: bigint;
@@ -26,6 +26,8 @@ export interface ReadOptions extends CallOptions {
   tag?: bigint;
 }
 
+const READ_OPTIONS = ["from", "id", "tag"];
+
 type RecordJson = WithBytes<"value"> & { position: string; tags: string[] };
 type Page = { records: RecordJson[]; id: string; next: string; more: boolean };
 
@@ -47,7 +49,7 @@ export class Log {
   }
 
   /** Appends all records or none. Returns the position of the last one. */
-  appendMany(records: readonly { value: Bytes; tags?: readonly bigint[] }[], options: AppendOptions = {}) {
+  async appendMany(records: readonly { value: Bytes; tags?: readonly bigint[] }[], options: AppendOptions = {}) {
     const encoded = records.map(({ value, tags }) => ({ value_base64: toBase64(value), tags: tags?.map(String) }));
     return this.#append("log/batch", JSON.stringify({ records: encoded }), undefined, options);
   }
@@ -56,8 +58,9 @@ export class Log {
   async *read(options: ReadOptions & { backward?: boolean; pageSize?: number } = {}): AsyncGenerator<LogRecord, void> {
     const route = options.backward ? "log/back" : "log/read";
     const query = { key: this.key, from: options.from, id: options.id, tag: options.tag, limit: options.pageSize };
+    const accepts = [...READ_OPTIONS, "backward", "pageSize"];
     for (;;) {
-      const page = await this.#gateways.json<Page>({ kind: "read", route, query }, options);
+      const page = await this.#gateways.json<Page>({ kind: "read", route, query, accepts }, options);
       yield* page.records.map((record) => decodeRecord(record, page.id));
       if (!page.more) return;
       query.from = BigInt(page.next);
@@ -68,7 +71,8 @@ export class Log {
   /** Like read(), but waits for further records, also through outages. */
   async *follow(options: ReadOptions = {}): AsyncGenerator<LogRecord, void> {
     const query = { key: this.key, from: options.from, id: options.id, tag: options.tag };
-    for await (const [event, data] of this.#gateways.stream("log/follow", query, options)) {
+    const call = { route: "log/follow", query, accepts: READ_OPTIONS };
+    for await (const [event, data] of this.#gateways.stream(call, options)) {
       if (event !== "record") continue;
       const json = data as RecordJson & { id: string };
       const record = decodeRecord(json, json.id);
@@ -92,7 +96,8 @@ export class Log {
 
   async #append(route: string, data: Bytes, tags: string | undefined, options: AppendOptions): Promise<bigint> {
     const query = { key: this.key, tags, after: options.after, tag: options.tag };
-    const call: Call = { kind: "write", route, query, body: Buffer.from(data) };
+    const accepts = route === "log/append" ? ["after", "tag", "tags"] : ["after", "tag"];
+    const call: Call = { kind: "write", route, query, body: toBuffer(data), accepts };
     return BigInt((await this.#gateways.json<{ position: string }>(call, options)).position);
   }
 }

@@ -3,7 +3,7 @@
 import { ignore } from "./error.js";
 import type { CallOptions, Gateways } from "./gateways.js";
 import { Lease, type Grant, type LeaseOptions } from "./lease.js";
-import { bytes, duration, type Bytes, type WithBytes } from "./wire.js";
+import { bytes, duration, toBuffer, type Bytes, type WithBytes } from "./wire.js";
 
 export interface PushOptions {
   /** Milliseconds before a worker can take the job. */
@@ -12,6 +12,8 @@ export interface PushOptions {
   partitions?: number;
   orderKey?: Bytes;
 }
+
+export const PUSH_OPTIONS = ["delay", "long", "partitions", "orderKey"];
 
 export interface ListedJob {
   id: bigint;
@@ -52,13 +54,14 @@ export class Queue {
   async push(value: Bytes, options: PushOptions & CallOptions = {}): Promise<bigint> {
     const { delay, long, partitions, orderKey } = options;
     const query = { key: this.key, delay: duration(delay), long, partitions, order_key: orderKey };
-    const call = { kind: "write", route: "queue/push", query, body: Buffer.from(value) } as const;
+    const call = { kind: "write", route: "queue/push", query, body: toBuffer(value), accepts: PUSH_OPTIONS } as const;
     return BigInt((await this.#gateways.json<{ id: string }>(call, options)).id);
   }
 
   /** Returns undefined if no job came within `wait`. */
   take(options: LeaseOptions & { maxAttempts?: number } = {}): Promise<Job | undefined> {
-    const call = { route: "queue/take", query: { key: this.key, max_attempts: options.maxAttempts } };
+    const query = { key: this.key, max_attempts: options.maxAttempts };
+    const call = { route: "queue/take", query, accepts: ["maxAttempts"] };
     return Lease.acquire(this.#gateways, call, "not_found", options, (job: JobJson & { token: string }, terms) => {
       const grant: Grant = { ...terms, family: "queue", holder: { key: this.key, token: job.token }, token: job.token };
       return new Job(grant, BigInt(job.id), job.attempt, bytes(job, "value"));
@@ -71,7 +74,8 @@ export class Queue {
 
   /** The first jobs, at most `limit` (default: 1000). */
   async jobs(options: CallOptions & { limit?: number } = {}): Promise<{ jobs: ListedJob[]; more: boolean }> {
-    const call = { kind: "read", route: "queue/jobs", query: { key: this.key, limit: options.limit } } as const;
+    const query = { key: this.key, limit: options.limit };
+    const call = { kind: "read", route: "queue/jobs", query, accepts: ["limit"] } as const;
     const page = await this.#gateways.json<{ jobs: ListedJson[]; more: boolean }>(call, options);
     const jobs = page.jobs.map(({ id, state, attempt, left_ms, ...json }) =>
       ({ id: BigInt(id), state, attempt, left: left_ms ?? undefined, value: bytes(json, "value") }));

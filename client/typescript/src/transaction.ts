@@ -1,9 +1,11 @@
 // Transactions: the client remembers the tags that it has read, and runs the function again after a conflict.
 
 import { AregError, asUnknown, hasCode } from "./error.js";
-import { backOff, type CallOptions, type Gateways } from "./gateways.js";
-import type { PushOptions } from "./queue.js";
-import { bytes, duration, optionalBytes, toBase64, type Bytes, type WithBytes } from "./wire.js";
+import { backOff, CALL_OPTIONS, type CallOptions, type Gateways } from "./gateways.js";
+import { PUSH_OPTIONS, type PushOptions } from "./queue.js";
+import {
+  bytes, checkOptions, duration, optionalBytes, toBase64, toBuffer, type Bytes, type WithBytes,
+} from "./wire.js";
 
 export interface RequestOptions extends CallOptions {
   /** A key that stores the reply, so that the request is committed only once. */
@@ -29,6 +31,8 @@ export interface Transaction {
   expect(key: Bytes, tag: string | null): void;
   push(queue: Bytes, value: Bytes, options?: PushOptions): void;
 }
+
+const REQUEST_OPTIONS = ["request", "keep"];
 
 type Options = CallOptions & Partial<RequestOptions>;
 type Reply = WithBytes<"reply"> & { repeated: boolean; entries: (WithBytes<"value"> & { tag: string | null })[] };
@@ -63,9 +67,10 @@ class Run implements Transaction {
     return values.map((value) => value && Buffer.from(value));
   }
 
-  put(key: Bytes, value: Bytes, { ttl }: { ttl?: number } = {}) {
+  put(key: Bytes, value: Bytes, options: { ttl?: number } = {}) {
     this.#checkOpen();
-    this.#writes.set(toBase64(key), { value: Buffer.from(value), ttl });
+    checkOptions(options, ["ttl"]);
+    this.#writes.set(toBase64(key), { value: toBuffer(value), ttl: options.ttl });
   }
 
   delete(key: Bytes) {
@@ -78,10 +83,12 @@ class Run implements Transaction {
     this.#conditions.push({ key_base64: toBase64(key), tag });
   }
 
-  push(queue: Bytes, value: Bytes, { delay, long, partitions, orderKey }: PushOptions = {}) {
+  push(queue: Bytes, value: Bytes, options: PushOptions = {}) {
     this.#checkOpen();
-    const options = { delay: duration(delay), long, partitions, order_key_base64: toBase64(orderKey) };
-    this.#jobs.push({ queue_base64: toBase64(queue), value_base64: toBase64(value), ...options });
+    checkOptions(options, PUSH_OPTIONS);
+    const { delay, long, partitions, orderKey } = options;
+    const fields = { delay: duration(delay), long, partitions, order_key_base64: toBase64(orderKey) };
+    this.#jobs.push({ queue_base64: toBase64(queue), value_base64: toBase64(value), ...fields });
   }
 
   async commit(reply: Bytes | undefined): Promise<void> {
@@ -117,7 +124,7 @@ class Run implements Transaction {
     const reads = [...this.#reads].map(([key_base64, { tag }]) => ({ key_base64, tag }));
     const body = Buffer.from(JSON.stringify({ ...fields, reads, request_base64: toBase64(this.options.request) }));
     try {
-      const reply = await this.gateways.json<Reply>({ kind, route, body }, this.options);
+      const reply = await this.gateways.json<Reply>({ kind, route, body, accepts: REQUEST_OPTIONS }, this.options);
       if (reply.repeated) this.firstReply = bytes(reply, "reply");
       return reply;
     } catch (error) {
@@ -130,6 +137,7 @@ class Run implements Transaction {
 
 /** Returns the result of `body`, or with a request key, a Committed. */
 export async function transact(gateways: Gateways, body: (txn: Transaction) => unknown, options: Options) {
+  checkOptions(options, [...REQUEST_OPTIONS, ...CALL_OPTIONS]); // Before the function runs.
   const until = performance.now() + (options.timeout ?? gateways.timeout);
   let mayHaveEffect = false;
   for (let conflicts = 0; ; await backOff(++conflicts, options.signal)) {
@@ -138,7 +146,7 @@ export async function transact(gateways: Gateways, body: (txn: Transaction) => u
     try {
       options.signal?.throwIfAborted();
       const result = await body(run);
-      const reply = options.request === undefined ? undefined : Buffer.from((result as Bytes | undefined) ?? "");
+      const reply = options.request === undefined ? undefined : toBuffer((result as Bytes | undefined) ?? "");
       isCommitting = true;
       await run.commit(reply);
       if (!reply) return result;

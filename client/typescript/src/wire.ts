@@ -1,5 +1,6 @@
 // How the HTTP API spells bytes, times and errors.
 
+import { types } from "node:util";
 import { AregError, type ErrorCode } from "./error.js";
 
 /** A string stands for its UTF-8. */
@@ -9,10 +10,23 @@ export type Query = Record<string, Bytes | number | bigint | boolean | undefined
 export type WithBytes<Name extends string> = Partial<Record<Name | `${Name}_base64`, string>>;
 export type ErrorJson = WithBytes<"key"> & { error: ErrorCode; message: string; tag?: string | null };
 
+/** Makes a copy. JavaScript callers can pass anything. */
+export function toBuffer(bytes: Bytes): Buffer {
+  if (typeof bytes === "string" || types.isUint8Array(bytes)) return Buffer.from(bytes);
+  throw new AregError("invalid", `expected a string or a Uint8Array, but got a value of type ${typeof bytes}`);
+}
+
+/** A misspelled condition must not give a write without a condition. */
+export function checkOptions(options: object, names: readonly string[]): void {
+  if (typeof options !== "object") throw new AregError("invalid", "the options must be an object");
+  const name = Object.keys(options).find((name) => !names.includes(name));
+  if (name !== undefined) throw new AregError("invalid", `unknown option "${name}"; known are ${names.join(", ")}`);
+}
+
 export function toBase64(bytes: Bytes): string;
 export function toBase64(bytes: Bytes | undefined): string | undefined;
 export function toBase64(bytes: Bytes | undefined): string | undefined {
-  return bytes === undefined ? undefined : Buffer.from(bytes).toString("base64");
+  return bytes === undefined ? undefined : toBuffer(bytes).toString("base64");
 }
 
 export function optionalBytes<Name extends string>(json: WithBytes<NoInfer<Name>>, name: Name): Buffer | undefined {

@@ -144,3 +144,24 @@ check("jobs with one order key keep their order in a queue with partitions", asy
     await job.finish();
   }
 });
+
+check("a lease in seconds is refused", async (key) => {
+  assert.match((await fails("invalid", client.lock(key, { lease: 10 }))).message, /milliseconds/);
+  await fails("invalid", client.lease(key, "me", { lease: 99 }));
+  await fails("invalid", client.queue(key).take({ lease: 10 }));
+});
+
+check("a grant that is lost at once is repeated only after a pause", async (key, context) => {
+  const proxy = await Proxy.start(context);
+  void proxy.plan("lock/acquire", async (_, response) => response.end(await sleep(400, '{"token":"1"}')));
+  const lost = proxy.plan("lock/renew", (_, response) => {
+    response.writeHead(412, { "Areg-Error": "stale" }).end("{}");
+    return performance.now();
+  });
+  const repeated = proxy.plan("lock/acquire", (forward, response) => {
+    void faults.none(forward, response);
+    return performance.now();
+  });
+  await (await proxy.client().lock(key, { lease: 1000 })).release();
+  assert.ok(Number(await repeated) - Number(await lost) >= 90);
+});

@@ -117,3 +117,30 @@ check("a write is sent only to a gateway whose certificate is trusted", async (k
   assert.deepEqual([await trusting.increment(key), await trusting.increment(key)], [1n, 2n]);
   await fails("unavailable", new Client({ urls, timeout: 100 }).increment(key));
 });
+
+check("an unknown option is refused, and nothing is written", async (key) => {
+  const options = { iftag: null } as never;
+  await client.put(key, "old");
+  assert.match((await fails("invalid", client.put(key, "new", options))).message, /"iftag".*ifTag/);
+  await fails("invalid", client.delete(key, options));
+  await fails("invalid", client.get(key, options));
+  await fails("invalid", client.lock(`${key}lock`, options));
+  await fails("invalid", client.queue(`${key}queue`).push("new", options));
+  await fails("invalid", client.log(`${key}log`).append("new", options));
+  await fails("invalid", client.transact(() => assert.fail("it has run"), options));
+  await fails("invalid", client.transact((txn) => txn.put(key, "new", options)));
+  await fails("invalid", client.transact((txn) => txn.push(`${key}queue`, "new", options)));
+  assert.throws(() => new Client(options), { code: "invalid" });
+  assert.equal(await text(key), "old");
+});
+
+check("a value that is neither a string nor bytes is refused", async (key) => {
+  for (const value of [5, null, undefined, {}, [1]] as never[]) {
+    await fails("invalid", client.put(key, value));
+    await fails("invalid", client.lease(key, value));
+    await fails("invalid", client.fencedPut(key, 1n, value));
+    await fails("invalid", client.queue(key).push(value));
+    await fails("invalid", client.log(key).append(value));
+    await fails("invalid", client.transact((txn) => txn.put(key, value)));
+  }
+});

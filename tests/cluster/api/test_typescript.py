@@ -43,6 +43,15 @@ class Package(unittest.TestCase):
         self.assertEqual(manifest["version"], ".".join(re.findall(r"#define AREG_VERSION_[A-Z]{5} (\d+)", header)))
         self.assertEqual([path.name for path in typescript.project().glob("node_modules/[!.]*")], ["areg"])
 
+    def test_its_types_need_no_setting_that_loads_those_of_node(self):
+        options = {"module": "Node16", "target": "ES2022", "strict": True, "noEmit": True, "types": []}
+        with harness.Workspace("typescript") as user:
+            shutil.copytree(typescript.project() / "node_modules", user.dir / "node_modules")
+            (user.dir / "node_modules/@types").symlink_to(typescript.tools() / "node_modules/@types")
+            (user.dir / "main.mts").write_text('import { Client } from "areg";\nawait new Client().get("key");\n')
+            (user.dir / "tsconfig.json").write_text(json.dumps({"compilerOptions": options, "files": ["main.mts"]}))
+            typescript.run_tool("tsc", user.dir)
+
     def test_the_lock_file_names_no_registry(self):
         self.assertNotIn('"resolved"', (typescript.SOURCE_DIR / "package-lock.json").read_text())
 
