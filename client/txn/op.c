@@ -5,6 +5,7 @@
 #include "core/base/minmax.h"
 #include "core/plant.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -226,6 +227,22 @@ static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, con
     return AREG_OK;
 }
 
+void txn_op_limit(struct txn_op *op, uint64_t bytes_max)
+{
+    op->got_bytes_max = bytes_max;
+}
+
+static enum areg_error count_bytes(struct txn_op *op, uint64_t bytes)
+{
+    op->got_bytes += bytes;
+    if (op->got_bytes_max == 0 || op->got_bytes <= op->got_bytes_max)
+        return AREG_OK;
+    char detail[sizeof op->result.detail];
+    snprintf(detail, sizeof detail, "the values have more than %" PRIu64 " bytes together", op->got_bytes_max);
+    txn_op_fail(op, AREG_ETOOBIG, detail);
+    return AREG_ETOOBIG;
+}
+
 static enum areg_error note_read(struct txn_op *op, struct txn_item *item, const struct client_done *done)
 {
     if (item->action == TXN_INSPECT)
@@ -241,7 +258,8 @@ static enum areg_error note_read(struct txn_op *op, struct txn_item *item, const
     if (done->error || !(item->action == TXN_GET || (item->action == TXN_INSPECT && is_intent)))
         return AREG_OK;
     slice_unref(&item->found);
-    const enum areg_error error = client_join(done->pieces, done->piece_count, done->value_bytes, &item->found);
+    enum areg_error error = count_bytes(op, done->value_bytes);
+    error = error ? error : client_join(done->pieces, done->piece_count, done->value_bytes, &item->found);
     return error || item->action == TXN_GET ? error : note_intent(op, item, done);
 }
 

@@ -74,6 +74,8 @@ struct txn_op {
     struct slice others;       /* counted: for the primary's intent */
     struct txn_item *primary;
     size_t inspected_bytes;
+    uint64_t got_bytes;
+    uint64_t got_bytes_max; /* 0: no limit */
 
     /* clean.c */
     struct slice due_key; /* counted */

@@ -143,6 +143,8 @@ struct txn_op *txn_op_commit(struct txn *txn, uint64_t random_seed);
  * give the runner the pool of `key`.
  */
 struct txn_op *txn_op_clean(struct slice key, struct tag version);
+/** Let a read fail with AREG_ETOOBIG instead of keeping more bytes of values; 0: no limit. */
+void txn_op_limit(struct txn_op *op, uint64_t bytes_max);
 /** Allowed at any time, and for NULL. Hosts clean up what is left. */
 void txn_op_destroy(struct txn_op *op);
 

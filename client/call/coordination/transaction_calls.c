@@ -11,7 +11,6 @@
 #include "core/plant.h"
 #include "core/register/key.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,7 +46,6 @@ struct transact {
     struct pushes *pushes;  /* NULL: no commit with jobs runs */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
-    uint64_t fetched_bytes;
     size_t read_count;
     struct slice *reads; /* counted; the keys to read, and later their values */
     struct areg_entry *entries;
@@ -89,25 +87,10 @@ static bool is_about_key(enum areg_error error)
 
 static void drive(struct machine *machine);
 
-/* A value past the limit is dropped as it arrives. */
-static void limit_bytes(struct machine *machine, struct client_done *done)
-{
-    if (machine->request.kind != AREG_CALL_TXN_GET || machine->request.bytes_max == 0 || done->error ||
-        done->kind != CLIENT_GET)
-        return;
-    machine->transact->fetched_bytes += done->value_bytes;
-    if (machine->transact->fetched_bytes <= machine->request.bytes_max)
-        return;
-    done->error = AREG_ETOOBIG;
-    snprintf(done->detail, sizeof done->detail, "the values have more than %" PRIu64 " bytes together",
-             machine->request.bytes_max);
-}
-
 static void after_operation(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct transact *transact = machine->transact;
     if (outcome->done) {
-        limit_bytes(machine, outcome->done);
         transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
         transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
         if (outcome->error == AREG_EBUSY)
@@ -284,7 +267,10 @@ static void get_begin(struct machine *machine)
         transact->reads[i] = slice_copy(slice_borrow(key->key, key->key_bytes));
         has_memory = transact->reads[i].owner != NULL;
     }
-    run(machine, has_memory ? txn_op_read(machine->result.txn->state, transact->reads, count) : NULL, after_read);
+    struct txn_op *op = has_memory ? txn_op_read(machine->result.txn->state, transact->reads, count) : NULL;
+    if (op)
+        txn_op_limit(op, machine->request.bytes_max);
+    run(machine, op, after_read);
 }
 
 struct slice transact_value(const struct machine *machine, size_t index)

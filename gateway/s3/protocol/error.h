@@ -49,7 +49,7 @@
     ROW(EXPIRED, 403, "AccessDenied", "The presigned URL has expired.") \
     ROW(GATEWAY_DENIED, 403, "AccessDenied", "The gateway's own keys do not allow this.") \
     ROW(SKEWED, 403, "RequestTimeTooSkewed", "The clocks of client and gateway differ by more than 15 minutes.") \
-    ROW(UNKNOWN_KEY, 403, "InvalidAccessKeyId", "No user has this access key. If it is new in a file, reload the gateway.") \
+    ROW(UNKNOWN_KEY, 403, "InvalidAccessKeyId", "No user has this access key. If a file has it, reload the gateway.") \
     ROW(WRONG_SIGNATURE, 403, "SignatureDoesNotMatch", "The request was signed with another secret, URL or header.") \
     ROW(NO_BUCKET, 404, "NoSuchBucket", "The bucket does not exist.") \
     ROW(NO_KEY, 404, "NoSuchKey", "The key does not exist.") \

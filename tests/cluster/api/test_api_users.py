@@ -255,7 +255,7 @@ class Management(unittest.TestCase):
         self.assertTrue(me["create_buckets"])
         second = json.loads(must(self.users.run("rotate", "shop", "--json")).stdout)
         for words, exit_code in {"add shop": 5, "rotate shop": 5, "revoke shop NOKEY": 3, "del nobody": 3,
-                                 "set nobody": 3, "rotate nobody": 3, "add anonymous": 2}.items():
+                                 "set nobody --admin": 3, "rotate nobody": 3, "add anonymous": 2}.items():
             result = self.users.run(*words.split())
             self.assertEqual(result.returncode, exit_code, words)
             self.assertIn(words.split()[1].encode(), result.stderr)
