@@ -8,11 +8,12 @@ foreach(test fragment_file register store store_checkpoints store_damage store_f
              store_memory store_mirror store_power store_rot store_systems store_thread)
     target_sources(test_server_store_${test} PRIVATE bench.c model.c)
 endforeach()
+target_sources(test_server_store_store_checkpoints PRIVATE no_jitter.c)
 target_sources(test_server_store_store_power PRIVATE tape.c)
 target_link_options(test_server_store_fragment_file PRIVATE -Wl,--wrap=clock_gettime,--wrap=syscall)
 target_link_options(test_server_store_store_checkpoints PRIVATE
     -Wl,--wrap=clock_gettime,--wrap=pthread_cond_signal,--wrap=pthread_cond_timedwait,--wrap=pthread_create
-    -Wl,--wrap=pthread_mutex_unlock)
+    -Wl,--wrap=pthread_mutex_unlock,--wrap=getrandom)
 target_link_options(test_server_store_store_log PRIVATE -Wl,--wrap=pthread_mutex_lock)
 target_link_options(test_server_store_store_systems PRIVATE -Wl,--wrap=fstat,--wrap=fstatfs,--wrap=fstatvfs)
 target_link_options(test_server_store_store_thread PRIVATE -Wl,--wrap=clock_gettime)
