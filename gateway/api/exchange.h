@@ -159,7 +159,7 @@ void exchange_fail(struct exchange *exchange, enum outcome outcome, const char *
 
 /** Where a reader goes on after this batch of records. */
 uint64_t next_position_of(const struct areg_call *call, enum areg_call_kind kind);
-/** Take bytes of the events. 0: there are none now. */
+/** Copy the next unsent bytes of the stream to `to`, and return their count. 0: nothing is ready to send. */
 size_t events_read(struct exchange *exchange, char *to, size_t room_bytes);
 /** Send a comment if the stream has been idle. */
 void events_tick(struct exchange *exchange, uint64_t now_ns);

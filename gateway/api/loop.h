@@ -28,7 +28,7 @@ struct loop {
     struct user_view view;
     struct exchange_list exchanges;
     struct exchange_list blocked;
-    uint64_t retry_ns;    /* for those */
+    uint64_t retry_ns;    /* when the blocked ones try again */
     void *lines;          /* a tree of tsearch() */
     bool has_large_reply; /* the sockets should get it before the next call is taken */
     uint64_t room_made_ns[SHARE_COUNT];
@@ -39,8 +39,7 @@ struct loop {
     } lingers[LINGER_COUNT_MAX];
 };
 
-/** Discard the rest of a refused body after the library has closed `fd`. A reset could make the client lose its reply.
- */
+/** Discard the rest of a refused body after the library has closed `fd`, so that no reset destroys the reply. */
 void loop_linger(struct loop *loop, int fd);
 
 #endif

@@ -25,7 +25,7 @@ struct route {
     const char *optional;
     enum body_kind body;
     enum areg_call_kind kind;
-    exchange_step_fn *begin; /* runs again if a read has lacked memory */
+    exchange_step_fn *begin; /* runs again after a wait for memory, or for a turn in a line */
 };
 
 extern const struct route ROUTES[];
