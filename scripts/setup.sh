@@ -32,7 +32,8 @@ add_language_packages() {
 }
 
 add_test_packages() {
-    packages+=(chromium fonts-dejavu-core git python3-matplotlib python3-venv spin tcpdump valgrind)
+    packages+=(chromium chromium-driver python3-selenium)
+    packages+=(fonts-dejavu-core git python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
     packages+=(awscli curl openssl python3-boto3 rclone restic s3cmd)
     packages+=(nginx-light)
