@@ -3,7 +3,6 @@
 #include "core/text/suggest.h"
 
 #include <errno.h>
-#include <libgen.h>
 #include <linux/limits.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -83,16 +82,6 @@ const char *program_lab_dir(const char *flag)
     return from_environment && from_environment[0] ? from_environment : "areg-cluster";
 }
 
-bool program_own_dir(char *dir, size_t room_bytes)
-{
-    char path[PATH_MAX];
-    const ssize_t bytes = readlink("/proc/self/exe", path, sizeof path - 1);
-    if (bytes <= 0)
-        return false;
-    path[bytes] = 0;
-    return snprintf(dir, room_bytes, "%s", dirname(path)) < (int)room_bytes;
-}
-
 bool program_find_folder(const char *installed, const char *source, char path[PATH_MAX])
 {
     char own_dir[PATH_MAX];
@@ -101,24 +90,4 @@ bool program_find_folder(const char *installed, const char *source, char path[PA
     if (snprintf(path, PATH_MAX, "%s/../share/areg/%s", own_dir, installed) < PATH_MAX && access(path, R_OK) == 0)
         return true;
     return snprintf(path, PATH_MAX, "%s/../../../%s", own_dir, source) < PATH_MAX && access(path, R_OK) == 0;
-}
-
-bool program_find(const char *name, char path[PATH_MAX])
-{
-    char candidate[2 * PATH_MAX];
-    char own_dir[PATH_MAX];
-    if (program_own_dir(own_dir, sizeof own_dir)) {
-        snprintf(candidate, sizeof candidate, "%s/%s", own_dir, name);
-        if (access(candidate, X_OK) == 0)
-            return realpath(candidate, path) != NULL;
-    }
-    const char *list = getenv("PATH");
-    while (list && *list) {
-        const size_t bytes = strcspn(list, ":");
-        snprintf(candidate, sizeof candidate, "%.*s/%s", (int)(bytes < PATH_MAX ? bytes : 0), list, name);
-        if (bytes && access(candidate, X_OK) == 0)
-            return realpath(candidate, path) != NULL;
-        list += bytes + (list[bytes] == ':');
-    }
-    return false;
 }

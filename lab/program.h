@@ -3,8 +3,7 @@
 #define LAB_PROGRAM_H
 
 #include "client/cli/program.h"
-
-#include <linux/limits.h>
+#include "core/os/program_path.h"
 
 extern const struct command command_bench;
 extern const struct command command_check;
@@ -40,11 +39,7 @@ void program_release_signals(int signal_fd);
 
 /** The directory of the local cluster: the flag, AREG_LAB_DIR, or ./areg-cluster. */
 const char *program_lab_dir(const char *flag);
-/** Find the directory of this executable; false on failure. */
-bool program_own_dir(char *dir, size_t room_bytes);
 /** A folder that comes with areg: share/areg/INSTALLED of an installation, or SOURCE of the tree with the build. */
 bool program_find_folder(const char *installed, const char *source, char path[PATH_MAX]);
-/** Another program of areg: beside this one, else in PATH; false if it is in neither. */
-bool program_find(const char *name, char path[PATH_MAX]);
 
 #endif
