@@ -57,6 +57,11 @@ bool open_restore_find(const struct admin *admin, const struct cluster_view *vie
     return is_known || state->is_open;
 }
 
+enum health open_restore_health(const struct restore_state *state, enum health health)
+{
+    return state->is_open && health == HEALTH_GOOD ? HEALTH_DEGRADED : health;
+}
+
 void open_restore_print(FILE *to, const struct restore_state *state)
 {
     fprintf(to,

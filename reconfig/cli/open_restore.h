@@ -8,6 +8,8 @@
 
 /** Ask the cluster. A restore is found also without a quorum. False: it is unknown whether one is open. */
 bool open_restore_find(const struct admin *admin, const struct cluster_view *view, struct restore_state *state);
+/** A half-restored cluster is not healthy. */
+enum health open_restore_health(const struct restore_state *state, enum health health);
 /** `state` must be open. */
 void open_restore_print(FILE *to, const struct restore_state *state);
 /** `state` is NULL if it is unknown. */

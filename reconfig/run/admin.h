@@ -21,6 +21,7 @@ struct admin {
     bool explains_signal;      /* the command itself says what to do after an interrupted change */
     bool must_be_repeated;     /* `resume` cannot complete the command, so no message advises it */
     bool takes_one_report;     /* the console shows a single document, so a preparatory change gets no report */
+    bool looks_again;          /* the command repeats its look, so it does not wait for a state to pass */
     struct public_key own_key; /* the console sets it when it connects with a key */
 
     /* Only for the console of areg-reconfig. */

@@ -6,6 +6,7 @@
 #include "core/os/clock.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/top_print.h"
+#include "reconfig/cli/print/top_status_print.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -26,6 +27,8 @@ struct top {
     uint64_t frame_count; /* 0: no end */
     struct top_frame frames[2];
     bool is_live;
+    bool has_status;
+    struct cluster_status status;
 
     int stop_fd;
     pthread_mutex_t lock; /* for the fields below */
@@ -70,25 +73,44 @@ static void *attend(void *arg)
 
 /* ---------------------------------------------------------------- frames */
 
-/* False: nobody reads the frames any more. */
-static bool show(struct top *top, const struct top_frame *frame, uint64_t number)
+static void show(struct top *top, const struct top_frame *frame, uint64_t number)
 {
     if (top->is_live) {
         pthread_mutex_lock(&top->lock);
         top->shown = frame;
         paint(top);
         pthread_mutex_unlock(&top->lock);
-        return true;
-    }
-    if (number == 0) /* It has no rates. */
-        return true;
-    if (top->admin->call->flags.json) {
+    } else if (number > 0 && top->admin->call->flags.json) { /* The first frame has no rates. */
         top_print_json(stdout, frame);
-    } else {
+    } else if (number > 0) {
         fputs(number > 1 ? "\n" : "", stdout);
         top_print(stdout, frame, &top->window);
     }
-    return fflush(stdout) == 0;
+}
+
+static enum exit_code show_status(struct top *top, const struct top_frame *frame)
+{
+    struct restore_state restore;
+    open_restore_find(top->admin, &top->status.view, &restore);
+    top->status.health = open_restore_health(&restore, top->status.health);
+    const struct top_status shown = {top->admin, frame, &top->status, &restore};
+    return admin_fail(top->admin, top_status_print(stdout, &shown) ? AREG_OK : AREG_ENOMEM);
+}
+
+static enum exit_code take_and_show(struct top *top, uint64_t number)
+{
+    struct top_frame *frame = &top->frames[number % 2];
+    const struct top_frame *before = number ? &top->frames[(number - 1) % 2] : NULL;
+    if (top->has_status) {
+        enum exit_code code = top_frame_take_status(top->admin, before, frame, &top->status);
+        code = code ? code : show_status(top, frame);
+        view_drop(&top->status.view);
+        return code;
+    }
+    const enum exit_code code = top_frame_take(top->admin, before, frame);
+    if (!code && !inquiry_is_interrupted(top->admin->inquiry))
+        show(top, frame, number);
+    return code;
 }
 
 static enum exit_code watch(struct top *top)
@@ -105,11 +127,11 @@ static enum exit_code watch(struct top *top)
     inquiry->timeout_ns = frame_timeout_ms * UINT64_C(1000000);
     for (uint64_t number = 0;; number++) {
         const uint64_t next_ns = clock_now_ns() + top->interval_ns;
-        struct top_frame *frame = &top->frames[number % 2];
-        const enum exit_code outcome =
-            top_frame_take(top->admin, number ? &top->frames[(number - 1) % 2] : NULL, frame);
-        if (outcome || inquiry_is_interrupted(inquiry) || !show(top, frame, number) ||
-            (top->frame_count > 0 && number == top->frame_count))
+        const enum exit_code outcome = take_and_show(top, number);
+        const uint64_t printed_count = number + top->has_status;
+        const bool is_read = top->is_live || fflush(stdout) == 0;
+        if (outcome || inquiry_is_interrupted(inquiry) || !is_read ||
+            (top->frame_count > 0 && printed_count == top->frame_count))
             return outcome;
         const uint64_t now_ns = clock_now_ns();
         inquiry_pause(inquiry, next_ns > now_ns ? next_ns - now_ns : 0);
@@ -161,10 +183,13 @@ static enum exit_code run_top(struct call *call)
 {
     uint64_t interval_ns = INTERVAL_NS_DEFAULT;
     uint64_t frame_count = 0;
+    bool has_status = false;
     const struct flag flags[] = {{"interval", 'i', FLAG_DURATION, &interval_ns, "TIME",
                                   "the time between frames (default: 1s)", INTERVAL_NS_MIN, INTERVAL_NS_MAX},
                                  {"count", 'n', FLAG_COUNT, &frame_count, "N",
                                   "print N plain frames, and exit (default: no end; --json: 1)", 1, 0},
+                                 {"status", 0, FLAG_SWITCH, &has_status, NULL,
+                                  "print JSON with the words and the next step of status, without end", 0, 0},
                                  {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
@@ -177,8 +202,10 @@ static enum exit_code run_top(struct call *call)
         return admin_fail(admin, AREG_ENOMEM);
     top->admin = admin;
     top->interval_ns = interval_ns;
-    top->frame_count = frame_count == 0 && call->flags.json ? 1 : frame_count;
-    top->is_live = top->frame_count == 0 && terminal_is_usable();
+    top->has_status = has_status;
+    top->frame_count = frame_count == 0 && call->flags.json && !has_status ? 1 : frame_count;
+    call->flags.json |= has_status;
+    top->is_live = top->frame_count == 0 && !has_status && terminal_is_usable();
     top->window.has_colours = top->is_live && stream_is_lively(stdout);
     pthread_mutex_init(&top->lock, NULL);
     code = top->is_live ? watch_live(top) : watch(top);

@@ -335,25 +335,34 @@ static void print_growth(FILE *to, const struct cluster_view *view)
                 level_release_with(FEATURE_GROWS_MAP));
 }
 
-void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
+void pool_print(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
 {
     const struct shards *shards = &next->view->shards;
-    const struct shard *own = shards_find(shards, MAP_SHARD);
-    for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
-        if (first->is_selected && first != own)
-            print_pool_and_shards(to, next, first, is_verbose);
-    if (!own || !own->is_selected)
+    if (first->shard != MAP_SHARD) {
+        print_pool_and_shards(to, next, first, is_verbose);
         return;
+    }
     print_unready_pools(to, shards->map);
-    print_pool_and_shards(to, next, own, is_verbose);
+    print_pool_and_shards(to, next, first, is_verbose);
     const struct pool *stronger = shards_find_stronger_than_map(shards);
-    if (stronger && code_tolerance(stronger->code) <= shard_code_tolerance(own)) {
+    if (stronger && code_tolerance(stronger->code) <= shard_code_tolerance(first)) {
         fprintf(to, "  warning: the map already tolerates as few failures as pool %s will after its change\n",
                 stronger->name);
     } else if (stronger) {
         fprintf(to, "  warning: the map tolerates fewer failures than pool %s; it grows by itself ", stronger->name);
         print_growth(to, next->view);
     }
+}
+
+void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
+{
+    const struct shards *shards = &next->view->shards;
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
+        if (first->is_selected && first != own)
+            pool_print(to, next, first, is_verbose);
+    if (own && own->is_selected)
+        pool_print(to, next, own, is_verbose);
 }
 
 /* ---------------------------------------------------------------- rebalancing and capacity */

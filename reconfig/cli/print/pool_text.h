@@ -12,6 +12,8 @@
  * founding, a pool's shards mostly read the same, and stand in place of that line.
  */
 void pools_print(FILE *to, const struct next_step *next, bool is_verbose);
+/** The same for the pool whose first shard this is. The map's own pool also names the pools that are not ready. */
+void pool_print(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose);
 /** The lines "rebalancing: ...": the work that is left, what holds it up, and a pause or a rate limit. */
 void rebalancing_print(FILE *to, const struct cluster_view *view);
 /** A warning if the loss of the largest host could not be repaired. */

@@ -421,6 +421,12 @@ static void print_pool_json(struct json_writer *json, const struct top_frame *fr
     json_end_object(json);
 }
 
+void top_print_figures_json(struct json_writer *json, const struct top_host *host)
+{
+    for (const struct figure *figure = figures; figure < figures + FIGURE_COUNT; figure++)
+        json_fixed(json, figure->json_name, value_of(figure, host), figure->unit == UNIT_COUNT ? 1 : 0);
+}
+
 static void print_host_json(struct json_writer *json, const struct member_summary *member, const struct top_host *host)
 {
     json_begin_object(json, NULL);
@@ -431,8 +437,7 @@ static void print_host_json(struct json_writer *json, const struct member_summar
         if (member->has_problem[problem])
             json_string(json, NULL, member_problem_name(problem));
     json_end_array(json);
-    for (const struct figure *figure = figures; figure < figures + FIGURE_COUNT; figure++)
-        json_fixed(json, figure->json_name, value_of(figure, host), figure->unit == UNIT_COUNT ? 1 : 0);
+    top_print_figures_json(json, host);
     json_end_object(json);
 }
 

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_PRINT_TOP_PRINT_H
 #define RECONFIG_CLI_PRINT_TOP_PRINT_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/print/terminal.h"
 #include "reconfig/run/status/top_frame.h"
 
@@ -18,5 +19,7 @@ struct top_window {
 void top_print(FILE *to, const struct top_frame *frame, struct top_window *window);
 /** One line. */
 void top_print_json(FILE *to, const struct top_frame *frame);
+/** Its space, rates and latencies, as members of an object. */
+void top_print_figures_json(struct json_writer *json, const struct top_host *host);
 
 #endif

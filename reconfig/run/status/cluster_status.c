@@ -36,7 +36,7 @@ static void find_drift(const struct admin *admin, struct cluster_status *status)
     const struct cluster_view *view = &status->view;
     const uint64_t until_ns = inquiry_polling_end_ns(admin->inquiry, DRIFT_NS);
     note_drift(view->hosts, view->host_count, status);
-    while (status->adrift_count > 0 && port_now_ns(admin->inquiry->port) < until_ns &&
+    while (status->adrift_count > 0 && !admin->looks_again && port_now_ns(admin->inquiry->port) < until_ns &&
            !inquiry_is_interrupted(admin->inquiry)) {
         unsigned host_count;
         inquiry_pause(admin->inquiry, u64_min(DRIFT_LOOK_NS, admin->inquiry->timeout_ns / 8));
@@ -85,7 +85,10 @@ enum exit_code cluster_status_take(struct admin *admin, struct cluster_status *s
         code = shards_check_access(admin, &view->shards);
     if (code)
         return code;
-    settle_view(admin->inquiry, view);
+    if (admin->looks_again)
+        hosts_take_facts(view->hosts, view->host_count);
+    else
+        settle_view(admin->inquiry, view);
     code = admin_fail(admin, view_ask_lost(admin->inquiry, view));
     if (code)
         return code;

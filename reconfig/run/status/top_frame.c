@@ -159,14 +159,19 @@ static enum areg_error fill(struct admin *admin, struct cluster_view *view, cons
     return take_pools(admin, view, frame);
 }
 
-enum exit_code top_frame_take(struct admin *admin, const struct top_frame *before, struct top_frame *frame)
+static void begin_frame(struct admin *admin, struct top_frame *frame)
 {
-    struct cluster_view view;
     memset(frame, 0, sizeof *frame);
     frame->cluster = admin->inquiry->cluster;
     frame->pool_name = admin->pool_name;
     inquiry_update_map(admin->inquiry);
     inquiry_renew(admin->inquiry);
+}
+
+enum exit_code top_frame_take(struct admin *admin, const struct top_frame *before, struct top_frame *frame)
+{
+    struct cluster_view view;
+    begin_frame(admin, frame);
     enum areg_error error = view_take(admin->inquiry, VIEW_MEMBERS, &view);
     const enum exit_code code = error || before ? EXIT_CODE_OK : shards_check_access(admin, &view.shards);
     if (!error && !code)
@@ -174,4 +179,18 @@ enum exit_code top_frame_take(struct admin *admin, const struct top_frame *befor
     view_drop(&view);
     frame->time_ns = port_wall_ns(admin->inquiry->port);
     return code || error == AREG_ECANCELED ? code : admin_fail(admin, error);
+}
+
+enum exit_code top_frame_take_status(struct admin *admin, const struct top_frame *before, struct top_frame *frame,
+                                     struct cluster_status *status)
+{
+    begin_frame(admin, frame);
+    admin->looks_again = before != NULL;
+    const enum exit_code code = cluster_status_take(admin, status);
+    if (code)
+        return code;
+    take_hosts(&status->view, before, frame);
+    health_summarize(&status->view, &frame->summary);
+    frame->time_ns = port_wall_ns(admin->inquiry->port);
+    return admin_fail(admin, take_pools(admin, &status->view, frame));
 }

@@ -3,7 +3,7 @@
 #define RECONFIG_RUN_STATUS_TOP_FRAME_H
 
 #include "reconfig/health/summary.h"
-#include "reconfig/run/admin.h"
+#include "reconfig/run/status/cluster_status.h"
 #include "reconfig/run/status/host_rates.h"
 
 /** The pending change of a pool. */
@@ -45,5 +45,8 @@ struct top_frame {
  * the frame is incomplete, which is no error.
  */
 enum exit_code top_frame_take(struct admin *admin, const struct top_frame *before, struct top_frame *frame) MUST_USE;
+/** The same from a look like that of `status`. Call view_drop() in any case. */
+enum exit_code top_frame_take_status(struct admin *admin, const struct top_frame *before, struct top_frame *frame,
+                                     struct cluster_status *status) MUST_USE;
 
 #endif
