@@ -30,7 +30,7 @@ enum {
     HUB_DESCRIPTOR_COUNT = HOST_COUNT_MAX + 4,
     LOOP_DESCRIPTOR_COUNT = 32, /* of the API, for each hub */
     HUB_COUNT_DEFAULT_MAX = 32,
-    OWN_FLAG_COUNT_MAX = 5,
+    OWN_FLAG_COUNT_MAX = 6,
     API_INFLIGHT_MAX = 256, /* of a handle; their values take memory before the gateway can count it */
 };
 
@@ -327,6 +327,7 @@ static bool start_servers(struct service *service)
 static void stop_servers(struct service *service)
 {
     api_close(service->api_server);
+    monitor_fini(&service->gateway.monitor);
     if (service->s3_server)
         s3_close(service->s3_server, &service->gateway);
     expirer_stop(&service->gateway);
@@ -357,6 +358,10 @@ static enum areg_error start(struct service *service)
     if (secret_generate(&first_id, sizeof first_id))
         gateway->next_request_id = first_id;
     gateway->endpoint = service->s3.url;
+    if (!gateway->s3_address.is_known)
+        gateway->s3_address = s3_address_beside(service->s3.url, service->api.url);
+    gateway->monitor.flags = &service->call->flags;
+    gateway->monitor.log = &gateway->log;
     gateway->is_encrypted = areg_has_value_keys(service->client);
     gateway->timeout_ms = areg_timeout_ms(service->client);
     if (log_start(&gateway->log) != AREG_OK)
@@ -395,8 +400,8 @@ static void announce(const struct call *call, struct service *service)
                   admission_count_max(&gateway->admission, CONNECTION_S3),
                   gateway->user_store.place.key_path ? " in the file" : "", gateway->users.count);
     if (service->api.listen)
-        log_write(&gateway->log, LOG_INFO, "serving the API at %s, for up to %u connections", service->api.url,
-                  admission_count_max(&gateway->admission, CONNECTION_API));
+        log_write(&gateway->log, LOG_INFO, "serving the API and the console at %s, for up to %u connections",
+                  service->api.url, admission_count_max(&gateway->admission, CONNECTION_API));
     if (gateway->handles.hub_count < service->hub_count)
         log_write(&gateway->log, LOG_WARN, "using %u of %u hubs, for lack of file descriptors; raise ulimit -n",
                   gateway->handles.hub_count, (unsigned)service->hub_count);
@@ -527,10 +532,15 @@ static enum exit_code run_serve(struct call *call)
 {
     struct service service = {0};
     const struct user_place *place = &service.gateway.user_store.place;
+    struct s3_address *s3_address = &service.gateway.s3_address;
+    const char *s3_url = NULL;
     const struct flag flags[OWN_FLAG_COUNT_MAX + 1] = {
-        {"api", 0, FLAG_TEXT, &service.api.listen, "ADDRESS", "serve the API on PORT or HOST:PORT, like 7690", 0, 0},
+        {"api", 0, FLAG_TEXT, &service.api.listen, "ADDRESS",
+         "serve the API and the console on PORT or HOST:PORT, like 7690", 0, 0},
         {"s3", 0, FLAG_TEXT, &service.s3.listen, "ADDRESS", "serve the object pool of --pool to S3 clients, like 7680",
          0, 0},
+        {"s3-url", 0, FLAG_TEXT, &s3_url, "URL",
+         "where browsers reach S3 (default: the name at which they reach the API, with the port of --s3)", 0, 0},
         USER_PLACE_FLAGS(&service.gateway.user_store.place),
         {"users", 0, FLAG_TEXT, &service.users_path, "FILE", "a file of further users for S3 (default: none)", 0, 0}};
     enum exit_code code;
@@ -541,6 +551,9 @@ static enum exit_code run_serve(struct call *call)
         return call_fail_usage(call, "give --api ADDRESS, --s3 ADDRESS, or both");
     if (!service.api.listen && !place->key_path && !service.users_path)
         return call_fail_usage(call, "give --users-key FILE for the users in the cluster, or --users FILE");
+    s3_address->is_known = s3_url && origin_parse(s3_url, &s3_address->origin);
+    if (s3_url && !s3_address->is_known)
+        return call_fail_usage(call, "--s3-url takes a URL without a path, like https://s3.example.com");
     return run_service(call, &service);
 }
 
@@ -561,9 +574,10 @@ const struct command command_serve = {
     .synopsis = "serve [FLAG...]",
     .summary = "run a gateway",
     .text =
-        "Serve the HTTP API, S3 or both, and print their addresses. A gateway has no state, so any number may serve\n"
-        "one cluster. Port 0 is a free one. SIGHUP reloads the certificate and the file of users. After SIGTERM,\n"
-        "streams and waits end, and other requests have 10 s to finish.\n\n"
+        "Serve the HTTP API, S3 or both, and print their addresses. For the console, open that of the API in a\n"
+        "browser. A gateway has no state, so any number may serve one cluster. Port 0 is a free one. SIGHUP reloads\n"
+        "the certificate and the file of users. After SIGTERM, streams and waits end, and other requests have 10 s\n"
+        "to finish.\n\n"
         "The flags from --api to --ready-fd can also be set by variables, such as AREG_GATEWAY_USERS_KEY=FILE and\n"
         "AREG_GATEWAY_PLAIN_HTTP=true. A flag overrides its variable.",
     .variable_prefix = "AREG_GATEWAY_",

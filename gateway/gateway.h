@@ -7,8 +7,10 @@
 #include "core/base/time_units.h"
 #include "core/os/clock.h"
 #include "gateway/admission.h"
+#include "gateway/api/s3_address.h"
 #include "gateway/handles.h"
 #include "gateway/metrics.h"
+#include "gateway/monitor.h"
 #include "gateway/s3/expirer.h"
 #include "gateway/users/store.h"
 #include "net/daemon/log.h"
@@ -18,6 +20,7 @@
 struct gateway {
     const char *domain;   /* NULL: buckets are only in paths */
     const char *endpoint; /* the URL of S3 */
+    struct s3_address s3_address;
     unsigned idle_s;
     uint32_t timeout_ms; /* of the handles */
     bool has_tls;
@@ -31,6 +34,7 @@ struct gateway {
     struct handles handles;
     struct expirer expirer;
     struct metrics metrics;
+    struct monitor monitor;
     _Atomic uint64_t next_request_id; /* begins at random */
     atomic_uint request_count;        /* under way */
     atomic_uint waiter_count;         /* streams and long polls of the API */

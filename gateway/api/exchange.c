@@ -168,8 +168,17 @@ void exchange_answer_value(struct exchange *exchange)
     answer(exchange);
 }
 
+void exchange_answer_file(struct exchange *exchange, const struct console_file *file)
+{
+    exchange->reply_kind = REPLY_FILE;
+    exchange->file = file;
+    answer(exchange);
+}
+
 struct slice exchange_reply_body(const struct exchange *exchange)
 {
+    if (exchange->reply_kind == REPLY_FILE)
+        return slice_borrow(exchange->file->at, exchange->file->bytes);
     return exchange->reply_kind == REPLY_VALUE ? slice_borrow(exchange->call->data, exchange->call->data_bytes)
                                                : slice_borrow(exchange->text.at, exchange->text.bytes);
 }
@@ -328,7 +337,8 @@ static void judge(const struct exchange *exchange, struct judgement *judgement)
     const struct user_key *key = user_table_find_token(loop->view.table, &exchange->token);
     judgement->account = key && !gateway_has_file_user(loop->gateway, key->account->name) ? key->account : NULL;
     const bool is_allowed = judgement->account && rights_allow(judgement->account, &wish, judgement->why);
-    judgement->verdict = user_view_judge(&loop->view, is_allowed, exchange->begin_ns);
+    const bool is_known = is_allowed && exchange->target.route->need == NEED_KNOWN_ADMIN;
+    judgement->verdict = is_known ? VERDICT_YES : user_view_judge(&loop->view, is_allowed, exchange->begin_ns);
     judgement->outcome = OUTCOME_DENIED;
     if (judgement->verdict == VERDICT_WAIT || judgement->verdict == VERDICT_UNKNOWN) {
         judgement->outcome = OUTCOME_UNAVAILABLE;
@@ -386,8 +396,8 @@ static void tick_waiter(struct exchange *exchange, const struct judgement *judge
 void exchange_tick(struct exchange *exchange, uint64_t now_ns)
 {
     struct judgement judgement;
-    const bool is_transfer =
-        exchange->is_queued && exchange_reply_body(exchange).bytes - exchange->sent_bytes > CONNECTION_BODY_BYTES;
+    const bool is_transfer = exchange->is_queued && !exchange->file &&
+                             exchange_reply_body(exchange).bytes - exchange->sent_bytes > CONNECTION_BODY_BYTES;
     /* An admin who revokes its own key should get the reply. */
     const bool is_working = (exchange->state == EXCHANGE_RECEIVING || exchange->state == EXCHANGE_WORKING) &&
                             exchange->user_name[0] && !exchange->edit && !exchange->outcome;
@@ -518,6 +528,7 @@ void exchange_take_head(struct exchange *exchange, struct request_head *head)
     exchange->state = EXCHANGE_ADMITTING;
     exchange->begin_ns = clock_now_ns();
     exchange->loop->gateway->request_count++;
+    exchange->host = head->host;
     head->text.uri = exchange->uri;
     target_parse(&head->fields, &head->text, &exchange->target);
     restart_deadline(exchange);

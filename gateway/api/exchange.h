@@ -12,6 +12,7 @@
 #ifndef GATEWAY_API_EXCHANGE_H
 #define GATEWAY_API_EXCHANGE_H
 
+#include "gateway/api/console.h"
 #include "gateway/api/lines.h"
 #include "gateway/api/loop.h"
 #include "gateway/api/outcome.h"
@@ -28,7 +29,7 @@ enum exchange_state {
     EXCHANGE_ANSWERED,
 };
 
-enum reply_kind { REPLY_JSON, REPLY_VALUE, REPLY_EVENTS };
+enum reply_kind { REPLY_JSON, REPLY_VALUE, REPLY_EVENTS, REPLY_FILE };
 
 struct exchange {
     struct loop *loop;
@@ -50,6 +51,7 @@ struct exchange {
 
     /* The request. */
     struct target target;
+    const char *host; /* the header; NULL: it is absent */
     struct token_digest token;
     char user_name[USER_NAME_BYTES_MAX + 1];
     uint8_t *body;
@@ -82,6 +84,7 @@ struct exchange {
     enum outcome outcome;
     char message[WHY_TEXT_BYTES];
     enum reply_kind reply_kind;
+    const struct console_file *file;
     struct draft text;
     struct json_writer json;
     size_t sent_bytes;       /* of a stream's text */
@@ -97,6 +100,7 @@ struct request_head {
     struct fields fields;
     struct target_text text; /* without the URI */
     const char *authorization;
+    const char *host;
     uint64_t body_bytes; /* 0: none, or unknown */
 };
 
@@ -151,6 +155,7 @@ void exchange_note(struct exchange *exchange, enum outcome outcome, const char *
 void exchange_answer_json(struct exchange *exchange);
 /** Answer with the data of `call`. */
 void exchange_answer_value(struct exchange *exchange);
+void exchange_answer_file(struct exchange *exchange, const struct console_file *file);
 /** Answer with the noted error. If `call` has ended with an error, that one counts. */
 void exchange_answer_error(struct exchange *exchange);
 void exchange_fail(struct exchange *exchange, enum outcome outcome, const char *message);

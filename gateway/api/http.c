@@ -70,6 +70,14 @@ static bool add_value_headers(struct MHD_Response *response, const struct areg_c
     return MHD_add_response_header(response, "Areg-TTL-Ms", text);
 }
 
+static bool add_file_headers(struct MHD_Response *response, const struct exchange *exchange)
+{
+    const struct console_policy policy = console_policy_of(&exchange->loop->gateway->s3_address, exchange->host);
+    return MHD_add_response_header(response, "Content-Security-Policy", policy.text) &&
+           MHD_add_response_header(response, "Cross-Origin-Opener-Policy", "same-origin") &&
+           MHD_add_response_header(response, "Referrer-Policy", "no-referrer");
+}
+
 static bool add_headers(struct MHD_Response *response, const struct exchange *exchange)
 {
     static const char *const types[] = {[REPLY_JSON] = "application/json",
@@ -77,7 +85,7 @@ static bool add_headers(struct MHD_Response *response, const struct exchange *ex
                                         [REPLY_EVENTS] = "text/event-stream"};
     const enum outcome outcome = exchange->reply_kind == REPLY_EVENTS ? OUTCOME_OK : exchange->outcome;
     const struct field headers[] = {
-        {"Content-Type", types[exchange->reply_kind]},
+        {"Content-Type", exchange->file ? exchange->file->type : types[exchange->reply_kind]},
         {"Cache-Control", "no-store"},
         {"X-Content-Type-Options", "nosniff"},
         {"Areg-Error", outcome_row(outcome).name},
@@ -90,6 +98,8 @@ static bool add_headers(struct MHD_Response *response, const struct exchange *ex
             return false;
     if (outcome == OUTCOME_WRONG_METHOD)
         return MHD_add_response_header(response, "Allow", method_names_of(exchange->target.other_methods).text);
+    if (exchange->file)
+        return add_file_headers(response, exchange);
     return exchange->reply_kind != REPLY_VALUE || add_value_headers(response, exchange->call);
 }
 
@@ -141,6 +151,7 @@ static enum MHD_Result take_header(void *arg, enum MHD_ValueKind kind, const cha
         const char **value;
     } known[] = {
         {"authorization", &headers->head.authorization},
+        {"host", &headers->head.host},
         {"content-length", &headers->length},
         {"transfer-encoding", &headers->encoding},
         {"expect", &headers->expect},
@@ -238,7 +249,7 @@ static void report(const struct exchange *exchange, bool is_complete)
     const bool is_lost = exchange->is_cut || (!is_complete && !exchange->outcome);
     const unsigned status = is_lost ? STATUS_LOST : outcome_row(exchange->outcome).status;
     /* The log should show who has changed the users. */
-    const enum log_level level = target->name && !exchange->outcome ? LOG_INFO : level_of(exchange->outcome);
+    const enum log_level level = exchange->edit && !exchange->outcome ? LOG_INFO : level_of(exchange->outcome);
     char key[KEY_TEXT_BYTES];
     metrics_count(&gateway->metrics.api, operation, status, exchange->begin_ns);
     if (level <= gateway->log.level)

@@ -113,8 +113,10 @@ static void tick(struct loop *loop, uint64_t now_ns)
     for (struct lingering *at = loop->lingers; at < loop->lingers + LINGER_COUNT_MAX; at++)
         if (now_ns > at->until_ns)
             end_linger(at);
-    if (loop->listener.fd >= 0)
+    if (loop->listener.fd >= 0) {
         tend_listener(loop);
+        monitor_tend(&loop->gateway->monitor);
+    }
     pools_tend(&loop->pools);
 }
 

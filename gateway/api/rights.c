@@ -36,7 +36,7 @@ bool rights_allow(const struct account *account, const struct wish *wish, char w
     const enum need need = target->route->need;
     if (strcmp(target->pool, wish->users_pool) == 0)
         return !why_fail(why, AREG_EACCES, "the pool %s holds the users, so no request can use it", target->pool);
-    if (need == NEED_ADMIN)
+    if (need == NEED_ADMIN || need == NEED_KNOWN_ADMIN)
         return account->is_admin || !why_fail(why, AREG_EACCES, "the user %s is no admin", account->name);
     if (need == NEED_READ || need == NEED_WRITE)
         return allows_key(account, (struct key_right){need == NEED_WRITE, target->pool, target->key}, why);

@@ -75,6 +75,11 @@ const struct route ROUTES[] = {
     {"users", GET, "/v1/users", NEED_ADMIN, "", "timeout", .begin = begin_users},
     {"me", GET, "/v1/me", NEED_USER, "", "timeout", .begin = begin_me},
     {"health", GET, "/v1/health", NEED_NOTHING, "", "", .begin = begin_health},
+    {"cluster", GET, "/v1/cluster", NEED_KNOWN_ADMIN, "", "wait", .begin = begin_cluster},
+    {"presign", POST, "/v1/presign", NEED_USER, "", "timeout", BODY_JSON, .begin = begin_presign},
+
+    {"console", GET, "/", NEED_NOTHING, "", "", .begin = begin_file},
+    {"console", GET, "/console", NEED_NOTHING, "name", "", .begin = begin_file},
     {0},
 };
 /* clang-format on */

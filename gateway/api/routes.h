@@ -9,7 +9,14 @@
 enum method { GET = 1, POST = 2, PUT = 4, DELETE = 8 };
 
 /** What a route requires of its user. READ and WRITE concern its key or prefix. */
-enum need { NEED_NOTHING, NEED_USER, NEED_READ, NEED_WRITE, NEED_ADMIN };
+enum need {
+    NEED_NOTHING,
+    NEED_USER,
+    NEED_READ,
+    NEED_WRITE,
+    NEED_ADMIN,
+    NEED_KNOWN_ADMIN, /* by the last users that the gateway could read, so also in an outage */
+};
 
 enum body_kind { BODY_NONE, BODY_JOB, BODY_VALUE, BODY_JSON };
 
@@ -32,6 +39,8 @@ extern const struct route ROUTES[];
 
 /* single.c */
 exchange_step_fn begin_call, begin_contest, begin_append, begin_batch, begin_health;
+/* console.c, presign.c */
+exchange_step_fn begin_file, begin_cluster, begin_presign;
 /* pages.c */
 exchange_step_fn begin_keys, begin_jobs, begin_records;
 /* streams.c */

@@ -225,7 +225,7 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         if (cluster->gateway.s3_port)
             fprintf(stderr, "areg-lab: S3 gateway at %s\n", cluster->gateway.endpoint);
         if (cluster->gateway.api_port)
-            fprintf(stderr, "areg-lab: HTTP API at %s\n", cluster->gateway.url);
+            fprintf(stderr, "areg-lab: HTTP API and console at %s (log in with $AREG_TOKEN)\n", cluster->gateway.url);
     }
     return EXIT_CODE_OK;
 }

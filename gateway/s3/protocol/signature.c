@@ -339,6 +339,18 @@ enum s3_error signature_verify(struct signature *signature, const struct head *h
     return error && may_lack_slash && !head->key[0] ? verify(signature, head, secret_key, "/") : error;
 }
 
+enum s3_error signature_presign(const struct head *head, const char *secret_key, int64_t now_s,
+                                char text[2 * SHA256_BYTES + 1])
+{
+    struct signature signature;
+    enum s3_error error = signature_parse(&signature, head, now_s);
+    error = error ? error : verify(&signature, head, secret_key, "");
+    if (error != S3_WRONG_SIGNATURE)
+        return error ? error : S3_INTERNAL;
+    hex_print(signature.last, SHA256_BYTES, text); /* the one that it has expected */
+    return S3_OK;
+}
+
 enum s3_error signature_verify_form(struct signature *signature, const struct form *form, const char *secret_key)
 {
     const char *policy = form_field(form, "policy");

@@ -28,6 +28,9 @@ enum s3_error signature_verify(struct signature *signature, const struct head *h
 /** The same for a form, whose signature covers only its policy. That has the time. */
 enum s3_error signature_parse_form(struct signature *signature, const struct form *form);
 enum s3_error signature_verify_form(struct signature *signature, const struct form *form, const char *secret_key);
+/** Sign a URL of version 4, whose X-Amz-Signature is a placeholder. */
+enum s3_error signature_presign(const struct head *head, const char *secret_key, int64_t now_s,
+                                char text[2 * SHA256_BYTES + 1]);
 /** Check the signature of the next part of the body. */
 enum s3_error signature_verify_next(struct signature *signature, enum signed_part part, const struct checksum *sha256,
                                     const char *given);
