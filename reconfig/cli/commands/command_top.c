@@ -20,6 +20,8 @@
 #define INTERVAL_NS_MAX (86400 * UINT64_C(1000000000))
 /* A host that hangs delays each frame by this much. */
 enum { TIMEOUT_MS_TOP = 2000 };
+/* The search for an open restore costs the hosts more than a frame, so only one in so many frames has it. */
+enum { RESTORE_FRAME_COUNT = 10 };
 
 struct top {
     struct admin *admin;
@@ -29,6 +31,7 @@ struct top {
     bool is_live;
     bool has_status;
     struct cluster_status status;
+    struct restore_state restore;
 
     int stop_fd;
     pthread_mutex_t lock; /* for the fields below */
@@ -88,12 +91,12 @@ static void show(struct top *top, const struct top_frame *frame, uint64_t number
     }
 }
 
-static enum exit_code show_status(struct top *top, const struct top_frame *frame)
+static enum exit_code show_status(struct top *top, const struct top_frame *frame, uint64_t number)
 {
-    struct restore_state restore;
-    open_restore_find(top->admin, &top->status.view, &restore);
-    top->status.health = open_restore_health(&restore, top->status.health);
-    const struct top_status shown = {top->admin, frame, &top->status, &restore};
+    if (number % RESTORE_FRAME_COUNT == 0 || top->restore.is_open)
+        open_restore_find(top->admin, &top->status.view, &top->restore);
+    top->status.health = open_restore_health(&top->restore, top->status.health);
+    const struct top_status shown = {top->admin, frame, &top->status, &top->restore};
     return admin_fail(top->admin, top_status_print(stdout, &shown) ? AREG_OK : AREG_ENOMEM);
 }
 
@@ -103,7 +106,7 @@ static enum exit_code take_and_show(struct top *top, uint64_t number)
     const struct top_frame *before = number ? &top->frames[(number - 1) % 2] : NULL;
     if (top->has_status) {
         enum exit_code code = top_frame_take_status(top->admin, before, frame, &top->status);
-        code = code ? code : show_status(top, frame);
+        code = code ? code : show_status(top, frame, number);
         view_drop(&top->status.view);
         return code;
     }

@@ -195,8 +195,7 @@ BY_NAME = {str(sample): sample for sample in SAMPLES}
 
 
 def real_routes():
-    """The pairs of method and path in the gateway's table."""
+    """The pairs of method and path in the gateway's table, without the console's files."""
     source = (harness.SOURCE_DIR / "gateway/api/routes.c").read_text()
-    rows = re.findall(r'^\s*\{"\w+", ([^,"]+), "([^"]+)"', source, re.MULTILINE)
-    return {(method, path.removeprefix("/v1/")) for methods, path in rows
-            for method in re.findall("GET|POST|PUT|DELETE", methods)}
+    rows = re.findall(r'^\s*\{"\w+", ([^,"]+), "/v1/([^"]+)"', source, re.MULTILINE)
+    return {(method, path) for methods, path in rows for method in re.findall("GET|POST|PUT|DELETE", methods)}

@@ -41,8 +41,10 @@ def has_key(parameters):
 
 
 def check(value, schema):
-    """Stricter than OpenAPI: each field must be described."""
+    """Stricter than OpenAPI: each field must be described, unless its object allows others."""
     schema = resolve(schema)
+    if not schema:
+        return
     if value is None and schema.get("nullable"):
         return
     if "oneOf" in schema:
@@ -54,9 +56,11 @@ def check(value, schema):
         for element in value:
             check(element, schema["items"])
     if schema["type"] == "object":
-        assert set(schema.get("required", [])) <= value.keys() <= schema["properties"].keys(), (value, schema)
+        assert set(schema.get("required", [])) <= value.keys(), (value, schema)
         for name in value:
-            check(value[name], schema["properties"][name])
+            described = schema.get("properties", {}).get(name, schema.get("additionalProperties", False))
+            assert described is not False, (name, schema)
+            check(value[name], described)
 
 
 def bytes_of(document, name):
@@ -165,6 +169,7 @@ class OpenApi(WithGateway):
             return reply.json(error)
 
         asked = set()
+        self.api = self.enterContext(Gateway(shared_users(), "--s3-url", "http://127.0.0.1:1"))
         absent = [{"key": "other/a", "tag": None}, {"key_base64": "/w==", "tag": None}]
         read = {"keys": [{"key": "other/a"}, {"key_base64": "b3RoZXIv/w=="}, {"key": "other/none"}]}
         commit = {
@@ -188,8 +193,9 @@ class OpenApi(WithGateway):
         first = ask("POST", "user/add/{name}", rights)
         ask("POST", "user/set/{name}", rights)
         ask("POST", "user/rotate/{name}")
-        for route in "users", "me", "health":
+        for route in "users", "me", "health", "cluster":
             ask("GET", route)
+        ask("POST", "presign", {"method": "GET", "bucket": "abc", "key": "k", "parameters": {"a": ""}, "expires": "1h"})
         ask("POST", "user/revoke/{name}", access_key=first["access_key"])
         ask("POST", "user/delete/{name}")
         self.assertLessEqual({(method, route) for method, route, parameters in operations() if not has_key(parameters)},

@@ -99,7 +99,8 @@ class Rights(unittest.TestCase):
         return self.api.get("keys", prefix=prefix, **pool).json()["entries"]
 
     def test_these_tests_know_every_route(self):
-        others = {("GET", "keys"), ("POST", "txn/read"), ("POST", "txn/commit"), ("GET", "me"), ("GET", "health")}
+        others = {("GET", "keys"), ("POST", "txn/read"), ("POST", "txn/commit"), ("GET", "me"), ("GET", "health"),
+                  ("GET", "cluster"), ("POST", "presign")}  # The console's tests have the last two.
         self.assertEqual({(each.method, each.route) for each in SAMPLES} | others | set(ADMIN_ROUTES), real_routes())
 
     def test_each_route_with_a_key_serves_exactly_the_users_with_the_right(self):
