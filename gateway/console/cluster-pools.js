@@ -1,0 +1,110 @@
+// The pools with their codes, and the changes that are under way.
+
+/** @import { Change, Pool, Report } from "./types.js" */
+/** @import { View } from "./cluster.js" */
+import { linesOf, paragraphs, toneOf } from "./cluster-text.js";
+import { el } from "./dom.js";
+import { percent, plural, sentence, size, some } from "./format.js";
+import { badge, button, facts } from "./widgets.js";
+
+/** @param {Pool} pool */
+export const toleranceOf = (pool) => Math.min(pool.read_tolerance, pool.write_tolerance);
+
+/** @param {string} code like rs:5,3, ec:4+2, repl:3, grid:3x3 or ldr:3,2 */
+function shapeOf(code) {
+  const [, kind, first, second] = /^(\w+):(\d+)\D?(\d*)/.exec(code) ?? [];
+  const [a, b] = [Number(first), Number(second)];
+  const coded = (/** @type {number} */ data, /** @type {number} */ parity) =>
+    ({ data, parity, text: `${data} data + ${parity} parity` });
+  const copied = (/** @type {number} */ data) => ({ data, parity: 0, text: data === 1 ? "1 copy" : `${data} copies` });
+  switch (kind) {
+    case "ec": return coded(a, b);
+    case "rs": return coded(b, a - b);
+    case "repl": return copied(a);
+    case "grid": return copied(a * b);
+    case "ldr": return copied(b);
+    default: return { data: 0, parity: 0, text: "" };
+  }
+}
+
+/** @param {string} code */
+function drawCode(code) {
+  const { data, parity, text } = shapeOf(code);
+  const fragments = Array.from({ length: data + parity }, (_, index) => el(index < data ? "i" : "i.parity"));
+  return el("div.code", {},
+    el("span.fragments", { "aria-hidden": "true" }, fragments),
+    el("span", {}, el("code", {}, code), " ", el("small", {}, text)));
+}
+
+/**
+ * The end of status's line, which also speaks of machines and racks.
+ * @param {string} line
+ */
+const verdictOf = (line) => sentence(/ on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? line);
+
+/**
+ * @param {Pool} pool
+ * @param {View} view
+ */
+function poolCard(pool, { report, isCurrent, choice, choose }) {
+  const [line = "", ...details] = linesOf(report.text.pools[pool.name]);
+  const health = isCurrent ? pool.health : "unknown";
+  const holders = report.hosts.filter((host) => Object.hasOwn(host.pools, pool.name)).map((host) => host.id);
+  const kind = pool.objects ? "objects" : pool.transactional ? "transactional" : "plain";
+  const isMarked = choice.pool === pool.name;
+  const { usage } = pool;
+  const attributes = {
+    "data-key": pool.name,
+    "data-pool": pool.name,
+    "data-code": pool.code,
+    "data-health": health,
+    "data-tolerance": isCurrent ? toleranceOf(pool) : "unknown",
+  };
+  return el("article.card.pool", attributes,
+    el("header", {}, el("h3", {}, pool.name), badge(health.replace("_", " "), toneOf(health))),
+    drawCode(pool.code),
+    isCurrent && el("div", {}, el("p", {}, verdictOf(line)), paragraphs(details.join("\n"))),
+    facts([
+      ["Kind", `${kind}, ${plural(pool.shards, "shard")}`],
+      ["Holds", usage && `${plural(usage.keys, "key")}, ${size(usage.value_bytes)}`],
+      ["On disk", usage && size(usage.fragment_bytes)],
+      ["Disks", some(holders, 7)],
+    ]),
+    button("Mark its disks", () => choose({ pool: isMarked ? undefined : pool.name }), {
+      class: "quiet",
+      "aria-pressed": String(isMarked),
+    }));
+}
+
+/** @param {View} view */
+export function pools(view) {
+  return el("section", { "data-key": "pools" },
+    el("h2", {}, "Pools"),
+    el("div.pools", {}, view.report.pools.map((pool) => poolCard(pool, view))));
+}
+
+/** @param {Change} change */
+function changeRow({ pool, state, from, to, added, removed, shards, done_shards, progress, text }) {
+  const amounts = [
+    progress !== null && percent(progress),
+    shards > 1 && `${done_shards} of ${shards} shards done`,
+    added.length > 0 && `adds ${some(added)}`,
+    removed.length > 0 && `removes ${some(removed)}`,
+  ];
+  const value = progress ?? (state === "moving" && !done_shards ? undefined : done_shards / shards);
+  return el("div.change", { "data-key": pool, "data-change": pool },
+    el("header", {}, el("h3", {}, `Pool ${pool}`), badge(state, state === "moving" ? "plain" : "warn")),
+    el("div.codes", {}, drawCode(from), from !== to && [el("span", { "aria-label": "to" }, "→"), drawCode(to)]),
+    el("progress", { value, "aria-label": `Change of the pool ${pool}` }),
+    el("p", {}, amounts.filter(Boolean).join(" · ")),
+    el("div.hint", {}, paragraphs(text)));
+}
+
+/** @param {Report} report */
+export function changes(report) {
+  const rebalancing = paragraphs(report.text.rebalancing);
+  return report.changes.length + rebalancing.length > 0 && el("section.card.changes", { "data-key": "changes" },
+    el("h2", {}, "Changes under way"),
+    report.changes.map(changeRow),
+    rebalancing);
+}

@@ -1,0 +1,96 @@
+// The space, and the rates and latencies since the page was opened.
+
+/** @import { Figure, Host, Report } from "./types.js" */
+import { el, svg } from "./dom.js";
+import { count, latency, percent, size } from "./format.js";
+
+const SPAN_MS = 120_000;
+const GAP_MS = 6000;
+const WIDTH = 120;
+const HEIGHT = 28;
+
+/** @typedef {{ timeMs: number, values: (number | null)[] }} Sample one value for each of RATES */
+
+/**
+ * @param {(values: number[]) => number} combine
+ * @param {Figure[]} figures
+ */
+function across(combine, ...figures) {
+  return (/** @type {Host[]} */ hosts) => {
+    const values = hosts.flatMap((host) => figures.flatMap((figure) => host[figure] ?? []));
+    return values.length ? combine(values) : null;
+  };
+}
+
+const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b);
+const worst = (/** @type {number[]} */ values) => Math.max(...values);
+const traffic = (/** @type {number | null} */ bytes) => size(bytes) + (bytes === null ? "" : "/s");
+
+// A line is scaled to at least `scaleMin`, so the noise of an idle cluster stays flat.
+const RATES = [
+  { title: "Reads/s", hint: "all hosts", read: across(sum, "gets_per_s"), show: count, scaleMin: 100 },
+  { title: "Writes/s", hint: "all hosts", read: across(sum, "puts_per_s"), show: count, scaleMin: 100 },
+  {
+    title: "Network",
+    hint: "in + out",
+    read: across(sum, "bytes_in_per_s", "bytes_out_per_s"),
+    show: traffic,
+    scaleMin: 2 ** 20,
+  },
+  { title: "Read p99", hint: "worst host", read: across(worst, "get_p99_us"), show: latency, scaleMin: 5000 },
+  { title: "Write p99", hint: "worst host", read: across(worst, "put_p99_us"), show: latency, scaleMin: 5000 },
+];
+
+/**
+ * @param {Sample[]} samples
+ * @param {Report} report
+ * @param {number} timeMs
+ */
+export function withSample(samples, report, timeMs) {
+  const values = RATES.map((rate) => rate.read(report.hosts));
+  return [...samples.filter((sample) => sample.timeMs >= timeMs - SPAN_MS), { timeMs, values }];
+}
+
+/**
+ * The line has a gap wherever reports are missing.
+ * @param {Sample[]} samples
+ * @param {number} index
+ * @param {number} scaleMin
+ */
+function sparkline(samples, index, scaleMin) {
+  const top = Math.max(scaleMin, ...samples.map((sample) => sample.values[index] ?? 0));
+  const endMs = samples.at(-1)?.timeMs ?? 0;
+  const spanMs = Math.max(endMs - (samples[0]?.timeMs ?? 0), SPAN_MS / 6);
+  let lastMs = 0;
+  const steps = samples.map(({ timeMs, values }) => {
+    const value = values[index];
+    if (typeof value !== "number") return "";
+    const point = `${(WIDTH * (1 - (endMs - timeMs) / spanMs)).toFixed(1)} ${(HEIGHT * (1 - value / top)).toFixed(1)}`;
+    const step = timeMs - lastMs > GAP_MS ? `M${point}h0` : `L${point}`;
+    lastMs = timeMs;
+    return step;
+  });
+  const frame = { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": "true" };
+  return svg("svg", { class: "sparkline", ...frame }, svg("path", { d: steps.join("") }));
+}
+
+/**
+ * @param {Report} report
+ * @param {Sample[]} samples
+ * @param {boolean} isCurrent
+ */
+export function rates({ capacity }, samples, isCurrent) {
+  const latest = isCurrent ? samples.at(-1)?.values : undefined;
+  const space = el("div", {},
+    el("h3", {}, "Used ", el("small", {}, `${size(capacity.free_bytes)} free`)),
+    el("strong", {}, size(isCurrent ? capacity.used_bytes : null)),
+    el("span.bar", { "--fill": percent(capacity.fullness) }),
+    el("small", {}, `fullest disk: ${percent(capacity.fullness)}`));
+  const about = "Requests that the hosts serve. One operation of a client makes several.";
+  return el("section.card.rates", { "data-key": "rates", "aria-label": "Space, rates and latency" },
+    space,
+    RATES.map(({ title, hint, show, scaleMin }, index) => el("div", { title: about },
+      el("h3", {}, `${title} `, el("small", {}, hint)),
+      el("strong", {}, show(latest?.[index] ?? null)),
+      sparkline(samples, index, scaleMin))));
+}

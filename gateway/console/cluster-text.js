@@ -1,0 +1,52 @@
+// Shows the words of `areg-reconfig status`, which come with each report.
+
+/** @import { Report } from "./types.js" */
+import { el } from "./dom.js";
+import { sentence } from "./format.js";
+import { copyable } from "./widgets.js";
+
+/** @type {Record<string, "good" | "warn" | "bad" | "plain">} */
+const TONES = { healthy: "good", degraded: "warn", at_risk: "bad", unavailable: "bad" };
+
+/** @param {string} health */
+export const toneOf = (health) => TONES[health] ?? "plain";
+
+/** @param {string | undefined} text */
+export const linesOf = (text) => (text ?? "").split("\n").filter((line) => line.trim());
+
+/**
+ * An indented line belongs to the line above.
+ * @param {string} text
+ */
+export const paragraphs = (text) =>
+  linesOf(text).map((line) => el(line.startsWith(" ") ? "p.detail" : "p", {}, line.trim()));
+
+/** @param {Report} report */
+export function nextStep({ next, text }) {
+  const commands = [next, next?.if_gone, next?.meanwhile].flatMap((step) => step?.command || []);
+  commands.sort((a, b) => b.length - a.length); // One may begin with another.
+  const lines = linesOf(text.next).map((line) => {
+    const words = line.trim().replace(/^next: /, "");
+    const command = commands.find((each) => words.includes(each)) ?? /\bareg(?:d|-\w+) [^;,()]+$/.exec(words)?.[0];
+    if (!command) return el("p", {}, sentence(words));
+    const [before = "", after] = words.split(command);
+    return [
+      before && el("p", {}, sentence(before).slice(0, -1)),
+      copyable(command, "the command"),
+      after && el("p", {}, after.replace(/^[;,. ]+/, "")),
+    ];
+  });
+  return lines.length > 0 && el("section.card.next", { "data-key": "next" }, el("h2", {}, "Next step"), lines);
+}
+
+/** @param {Report} report */
+export function warnings({ text }) {
+  const lines = paragraphs(text.warnings.replace(/^warning: /gm, ""));
+  return lines.length > 0 && el("section.card.warnings", { "data-key": "warnings" }, el("h2", {}, "Warnings"), lines);
+}
+
+/** @param {Report} report */
+export function notes({ text }) {
+  return el("section.notes", { "data-key": "notes", "aria-label": "More from status" },
+    [text.map, text.data, text.security].map(paragraphs));
+}

@@ -1,0 +1,103 @@
+// The page of the cluster.
+
+/** @import { Report, Visit } from "./types.js" */
+/** @import { Feed } from "./cluster-feed.js" */
+/** @import { Sample } from "./cluster-rates.js" */
+import { followCluster } from "./cluster-feed.js";
+import { picture } from "./cluster-picture.js";
+import { changes, pools, toleranceOf } from "./cluster-pools.js";
+import { rates, withSample } from "./cluster-rates.js";
+import { nextStep, notes, toneOf, warnings } from "./cluster-text.js";
+import { el, patch } from "./dom.js";
+import { clock, plural, some } from "./format.js";
+import { link, rewrite, setTitle } from "./routes.js";
+
+/**
+ * @typedef {{ host?: string, pool?: string }} Choice the host with details, and the pool whose disks are marked
+ * @typedef {{ report: Report, isCurrent: boolean, choice: Choice, choose: (change: Choice) => void }} View
+ */
+
+const SIGNS = { good: "✓", warn: "!", bad: "×", plain: "?" };
+
+/** @param {Report} report */
+const absentHosts = (report) => report.hosts.filter((host) => host.state !== "up").map((host) => host.id);
+
+/** @param {Report} report */
+function summaryOf(report) {
+  const absent = absentHosts(report);
+  const total = report.hosts.length;
+  const hosts = absent.length
+    ? `${total - absent.length} of ${plural(total, "host")} up; not serving: ${some(absent)}.`
+    : total === 1 ? "Its host is up." : `All ${total} hosts are up.`;
+  const tolerance = Math.min(...report.pools.map(toleranceOf));
+  const weakest = some(report.pools.filter((pool) => toleranceOf(pool) === tolerance).map((pool) => pool.name), 4);
+  if (!report.pools.length) return hosts;
+  if (tolerance < 0) return `${hosts} Pools without a quorum: ${weakest}.`;
+  if (tolerance === 0) return `${hosts} One more failure can stop these pools: ${weakest}.`;
+  return `${hosts} Every pool tolerates the loss of ${plural(tolerance, "more host")}.`;
+}
+
+/** @param {Feed} feed */
+function verdictOf({ report, isCurrent, trouble, receivedMs }) {
+  if (report && isCurrent) {
+    const title = `The cluster is ${report.health.replace("_", " ")}`;
+    return { health: report.health, title, text: summaryOf(report) };
+  }
+  const absent = report ? absentHosts(report) : [];
+  const text = [
+    trouble && `${trouble} This page keeps trying.`,
+    report && `The layout below is from ${clock(receivedMs)}.`,
+    absent.length > 0 && `Not serving then: ${some(absent)}.`,
+  ];
+  const title = trouble ? "The state of the cluster is unknown" : "Checking the cluster…";
+  return { health: "unknown", title, text: text.filter(Boolean).join(" ") };
+}
+
+/** @param {Feed} feed */
+function banner(feed) {
+  const { health, title, text } = verdictOf(feed);
+  const tone = toneOf(health);
+  setTitle(title);
+  return el(`section.health.${tone}`, { "data-key": "health", "data-health": health, id: "health" },
+    el("span.sign", { "aria-hidden": "true" }, SIGNS[tone]),
+    el("div", { role: "status" }, el("h1", { tabindex: -1 }, title), el("p", {}, text)),
+    feed.report && el("small", {}, feed.report.cluster));
+}
+
+/** @param {Visit} visit */
+export function clusterPage({ query, signal }) {
+  const page = el("div.cluster");
+  /** @type {Choice} */
+  const choice = { host: query.host, pool: query.pool };
+  /** @type {Sample[]} */
+  let samples = [];
+  /** @type {Feed} */
+  let feed;
+
+  /** @param {Choice} change */
+  function choose(change) {
+    rewrite(link("cluster", Object.assign(choice, change)));
+    draw();
+    if (change.pool) page.querySelector("#picture")?.scrollIntoView({ block: "nearest" });
+  }
+
+  function draw() {
+    const { report, isCurrent } = feed;
+    const view = report && { report, isCurrent, choice, choose };
+    page.classList.toggle("stale", !isCurrent);
+    patch(page, banner(feed), view && [
+      isCurrent && [nextStep(report), warnings(report), changes(report)],
+      rates(report, samples, isCurrent),
+      picture(view),
+      pools(view),
+      isCurrent && notes(report),
+    ]);
+  }
+
+  followCluster(signal, (next) => {
+    feed = next;
+    if (feed.report && feed.isCurrent) samples = withSample(samples, feed.report, feed.receivedMs);
+    draw();
+  });
+  return page;
+}
