@@ -14,7 +14,7 @@ add_library(fuzz_packet STATIC packet.c)
 target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_client_txn areg_net_link areg_net_socket
                       areg_net_wire)
 
-set(gateway_decoders s3_head s3_chunks s3_xml s3_form s3_settings api_target api_body user_table)
+set(gateway_decoders s3_head s3_chunks s3_xml s3_form s3_settings api_target api_body api_origin user_table)
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
         index record wal report syntax batch_input export watch_page history_lines token txn channel env_line
         backup_notes object ${gateway_decoders})
