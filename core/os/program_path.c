@@ -1,6 +1,5 @@
 #include "core/os/program_path.h"
 
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +12,8 @@ bool program_own_dir(char *dir, size_t room_bytes)
     if (bytes <= 0)
         return false;
     path[bytes] = 0;
-    return snprintf(dir, room_bytes, "%s", dirname(path)) < (int)room_bytes;
+    const char *slash = strrchr(path, '/');
+    return slash && snprintf(dir, room_bytes, "%.*s", (int)(slash - path), path) < (int)room_bytes;
 }
 
 bool program_find(const char *name, char path[PATH_MAX])
@@ -25,7 +25,7 @@ bool program_find(const char *name, char path[PATH_MAX])
         if (access(candidate, X_OK) == 0)
             return realpath(candidate, path) != NULL;
     }
-    const char *list = getenv("PATH");
+    const char *list = getenv("PATH"); /* NOLINT(concurrency-mt-unsafe): no thread changes it */
     while (list && *list) {
         const size_t bytes = strcspn(list, ":");
         snprintf(candidate, sizeof candidate, "%.*s/%s", (int)(bytes < PATH_MAX ? bytes : 0), list, name);

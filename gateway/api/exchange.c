@@ -177,7 +177,7 @@ void exchange_answer_file(struct exchange *exchange, const struct console_file *
 
 struct slice exchange_reply_body(const struct exchange *exchange)
 {
-    if (exchange->reply_kind == REPLY_FILE)
+    if (exchange->file)
         return slice_borrow(exchange->file->at, exchange->file->bytes);
     return exchange->reply_kind == REPLY_VALUE ? slice_borrow(exchange->call->data, exchange->call->data_bytes)
                                                : slice_borrow(exchange->text.at, exchange->text.bytes);
