@@ -7,25 +7,25 @@ import { count, latency, percent, plural, size } from "./format.js";
 import { button, facts } from "./widgets.js";
 
 const LARGE_DISKS_MAX = 24;
-const LISTED_PROBLEMS_MAX = 12;
+const LISTED_MAX = 12;
 const LOOKS = {
-  up: { sign: "", text: "up, with its fill" },
-  notable: { sign: "!", text: "has a problem" },
-  down: { sign: "×", text: "does not serve" },
-  gains: { sign: "+", text: "gains slots" },
-  loses: { sign: "−", text: "loses slots" },
+  up: { sign: "", text: "up" },
+  notable: { sign: "!", text: "up, with a problem" },
+  down: { sign: "×", text: "not serving" },
+  gains: { sign: "+", text: "up, gaining slots" },
+  loses: { sign: "−", text: "up, losing slots" },
   unknown: { sign: "?", text: "unknown" },
 };
 const { compare } = new Intl.Collator("en", { numeric: true });
 
 /**
  * @param {Host[]} hosts
- * @param {"rack" | "machine"} level
+ * @param {"rack" | "machine" | "text"} field
  */
-function groupBy(hosts, level) {
+function groupBy(hosts, field) {
   /** @type {Map<string, Host[]>} */
   const groups = new Map();
-  for (const host of hosts) groups.set(host[level], [...(groups.get(host[level]) ?? []), host]);
+  for (const host of hosts) groups.set(host[field], [...(groups.get(host[field]) ?? []), host]);
   return [...groups].sort(([a], [b]) => compare(a, b));
 }
 
@@ -58,6 +58,7 @@ function disk(host, view, tabStop) {
   const look = lookOf(host, view);
   const fill = fillOf(host);
   const fillText = fill === null ? "" : `${percent(fill)} full`;
+  const amount = fill === null ? "" : `${size(host.used_bytes)} · ${percent(fill)}`;
   const label = `${host.id}: ${isCurrent ? [host.text, fillText].filter(Boolean).join(", ") : "unknown"}`;
   const show = () => choice.host !== host.id && choose({ host: host.id });
   const attributes = {
@@ -76,7 +77,7 @@ function disk(host, view, tabStop) {
   return el(`button.disk.${look}`, attributes,
     el("b", {}, host.id),
     el("span.sign", {}, LOOKS[look].sign),
-    el("small", {}, !isCurrent ? "unknown" : look === "down" ? host.state : fillText),
+    el("small", {}, !isCurrent ? "unknown" : look === "down" ? host.state : amount),
     el("span.bar"));
 }
 
@@ -136,23 +137,29 @@ function details(host, { isCurrent, choose }) {
     ]));
 }
 
-/** @param {View} view */
+/**
+ * The hosts that have each problem.
+ * @param {View} view
+ */
 function problems({ report, isCurrent, choose }) {
   const hosts = isCurrent ? report.hosts.filter((host) => host.notable || host.state !== "up") : [];
-  const rest = hosts.length - LISTED_PROBLEMS_MAX;
-  return hosts.length > 0 && el("ul.problems", { "aria-label": "Hosts with problems" },
-    hosts.slice(0, LISTED_PROBLEMS_MAX).map((host) => el("li", { "data-key": host.id },
-      button(host.id, () => choose({ host: host.id }), { class: "quiet" }), host.text)),
-    rest > 0 && el("li", {}, `and ${count(rest)} more`));
+  return groupBy(hosts, "text").slice(0, LISTED_MAX).map(([text, members]) => el("div.problem", { "data-key": text },
+    el("h3", {}, text),
+    members.slice(0, LISTED_MAX).map(({ id }) => button(id, () => choose({ host: id }), { class: "quiet" })),
+    members.length > LISTED_MAX && el("small", {}, `and ${count(members.length - LISTED_MAX)} more`)));
 }
 
 /** @param {View} view */
-function legend(view) {
-  const shown = new Set(view.report.hosts.map((host) => lookOf(host, view)));
-  const looks = /** @type {(keyof LOOKS)[]} */ (Object.keys(LOOKS)).filter((look) => shown.has(look));
-  return el("p.legend", {},
-    looks.map((look) => el("span", {}, el(`i.${look}`, {}, LOOKS[look].sign), LOOKS[look].text)),
-    el("span", {}, "Choose a disk for details; arrow keys move on."));
+function overview(view) {
+  const looks = view.report.hosts.map((host) => lookOf(host, view));
+  const legend = Object.entries(LOOKS).map(([look, { sign, text }]) => {
+    const total = looks.filter((each) => each === look).length;
+    return total > 0 && el("p", {}, el(`i.${look}`, {}, sign), `${count(total)} ${text}`);
+  });
+  return el("aside.details", { "data-key": "overview", "aria-label": "Legend" },
+    el("div.legend", {}, legend),
+    problems(view),
+    el("p.hint", {}, "Blue shows how full a disk is. Choose one for its details."));
 }
 
 /** @param {Report} report */
@@ -174,6 +181,6 @@ export function picture(view) {
       choice.pool && el("p", {}, `Marked: pool ${choice.pool} `,
         button("Show all", () => choose({ pool: undefined }), { class: "quiet" }))),
     el("div.card.picture", {},
-      el("div", {}, racks(view, chosen), problems(view), legend(view)),
-      chosen && details(chosen, view)));
+      racks(view, chosen),
+      chosen ? details(chosen, view) : overview(view)));
 }

@@ -5,7 +5,7 @@
 import { linesOf, paragraphs, toneOf } from "./cluster-text.js";
 import { el } from "./dom.js";
 import { percent, plural, sentence, size, some } from "./format.js";
-import { badge, button, facts } from "./widgets.js";
+import { badge, button } from "./widgets.js";
 
 /** @param {Pool} pool */
 export const toleranceOf = (pool) => Math.min(pool.read_tolerance, pool.write_tolerance);
@@ -37,22 +37,39 @@ function drawCode(code) {
 }
 
 /**
- * The end of status's line, which also speaks of machines and racks.
- * @param {string} line
+ * The end of status's line, which also speaks of machines and racks. Its further lines are folded.
+ * @param {Pool} pool
+ * @param {Report} report
  */
-const verdictOf = (line) => sentence(/ on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? line);
+function verdict(pool, report) {
+  const [line = "", ...more] = linesOf(report.text.pools[pool.name]);
+  const end = / on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? (toleranceOf(pool) < 0 ? "has no quorum" : line);
+  const details = more.filter((each) => !/^ +(holds:|garbage: 0 B; open uploads: 0$)/.test(each));
+  return [
+    el("p", {}, sentence(end.replace(/(loss of (\d+) more)(?=[,;]|$)/, (_, words, number) =>
+      `${words} ${number === "1" ? "host" : "hosts"}`))),
+    details.length > 0 && el("details", {}, el("summary", {}, "Details"), paragraphs(details.join("\n"))),
+  ];
+}
+
+/** @param {Pool} pool */
+function content({ usage, objects }) {
+  if (!usage) return el("small", {}, "not counted yet");
+  return [
+    el("p", {}, size(usage.value_bytes), !objects && ` in ${plural(usage.keys, "key")}`),
+    el("small", {}, `${size(usage.fragment_bytes)} on disks`),
+  ];
+}
 
 /**
  * @param {Pool} pool
  * @param {View} view
  */
-function poolCard(pool, { report, isCurrent, choice, choose }) {
-  const [line = "", ...details] = linesOf(report.text.pools[pool.name]);
+function poolRow(pool, { report, isCurrent, choice, choose }) {
   const health = isCurrent ? pool.health : "unknown";
   const holders = report.hosts.filter((host) => Object.hasOwn(host.pools, pool.name)).map((host) => host.id);
   const kind = pool.objects ? "objects" : pool.transactional ? "transactional" : "plain";
   const isMarked = choice.pool === pool.name;
-  const { usage } = pool;
   const attributes = {
     "data-key": pool.name,
     "data-pool": pool.name,
@@ -60,27 +77,26 @@ function poolCard(pool, { report, isCurrent, choice, choose }) {
     "data-health": health,
     "data-tolerance": isCurrent ? toleranceOf(pool) : "unknown",
   };
-  return el("article.card.pool", attributes,
-    el("header", {}, el("h3", {}, pool.name), badge(health.replace("_", " "), toneOf(health))),
+  return el("article.pool", attributes,
+    el("div", {},
+      el("h3", {}, `${pool.name} `, badge(health.replace("_", " "), toneOf(health))),
+      el("small", {}, `${kind}, ${plural(pool.shards, "shard")}`)),
     drawCode(pool.code),
-    isCurrent && el("div", {}, el("p", {}, verdictOf(line)), paragraphs(details.join("\n"))),
-    facts([
-      ["Kind", `${kind}, ${plural(pool.shards, "shard")}`],
-      ["Holds", usage && `${plural(usage.keys, "key")}, ${size(usage.value_bytes)}`],
-      ["On disk", usage && size(usage.fragment_bytes)],
-      ["Disks", some(holders, 7)],
-    ]),
-    button("Mark its disks", () => choose({ pool: isMarked ? undefined : pool.name }), {
-      class: "quiet",
-      "aria-pressed": String(isMarked),
-    }));
+    el("div", {}, isCurrent && verdict(pool, report)),
+    el("div", {}, content(pool)),
+    el("div", {},
+      button(`Mark its ${plural(holders.length, "disk")}`, () => choose({ pool: isMarked ? undefined : pool.name }), {
+        class: "quiet",
+        "aria-pressed": String(isMarked),
+      }),
+      el("small", {}, holders.length === report.hosts.length ? "all disks" : some(holders, 6))));
 }
 
 /** @param {View} view */
 export function pools(view) {
   return el("section", { "data-key": "pools" },
     el("h2", {}, "Pools"),
-    el("div.pools", {}, view.report.pools.map((pool) => poolCard(pool, view))));
+    el("div.card.pools", {}, view.report.pools.map((pool) => poolRow(pool, view))));
 }
 
 /** @param {Change} change */

@@ -82,7 +82,7 @@ function sparkline(samples, index, scaleMin) {
 export function rates({ capacity }, samples, isCurrent) {
   const latest = isCurrent ? samples.at(-1)?.values : undefined;
   const space = el("div", {},
-    el("h3", {}, "Used ", el("small", {}, `${size(capacity.free_bytes)} free`)),
+    el("h3", {}, "Used ", el("small", {}, `of ${size(capacity.used_bytes + capacity.free_bytes)}`)),
     el("strong", {}, size(isCurrent ? capacity.used_bytes : null)),
     el("span.bar", { "--fill": percent(capacity.fullness) }),
     el("small", {}, `fullest disk: ${percent(capacity.fullness)}`));

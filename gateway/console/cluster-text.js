@@ -27,7 +27,7 @@ export function nextStep({ next, text }) {
   commands.sort((a, b) => b.length - a.length); // One may begin with another.
   const lines = linesOf(text.next).map((line) => {
     const words = line.trim().replace(/^next: /, "");
-    const command = commands.find((each) => words.includes(each)) ?? /\bareg(?:d|-\w+) [^;,()]+$/.exec(words)?.[0];
+    const command = commands.find((each) => words.includes(each)) ?? /: (areg\S* [^;()]+)$/.exec(words)?.[1];
     if (!command) return el("p", {}, sentence(words));
     const [before = "", after] = words.split(command);
     return [
@@ -39,14 +39,29 @@ export function nextStep({ next, text }) {
   return lines.length > 0 && el("section.card.next", { "data-key": "next" }, el("h2", {}, "Next step"), lines);
 }
 
+/**
+ * The texts on the map and on the data are warnings while those have a problem, and else footnotes.
+ * @param {Report} report
+ */
+function sortTexts({ text, data }) {
+  const texts = [
+    { lines: text.warnings.replace(/^warning: /gm, ""), isWarning: true },
+    { lines: text.map, isWarning: /^[^:]*: (at risk|unavailable)/.test(text.map) },
+    { lines: text.data, isWarning: data.lost + data.lacking > 0 },
+    { lines: text.security, isWarning: false },
+  ];
+  return {
+    warnings: texts.flatMap(({ lines, isWarning }) => (isWarning ? paragraphs(lines) : [])),
+    notes: texts.flatMap(({ lines, isWarning }) => (isWarning ? [] : paragraphs(lines))),
+  };
+}
+
 /** @param {Report} report */
-export function warnings({ text }) {
-  const lines = paragraphs(text.warnings.replace(/^warning: /gm, ""));
+export function warnings(report) {
+  const lines = sortTexts(report).warnings;
   return lines.length > 0 && el("section.card.warnings", { "data-key": "warnings" }, el("h2", {}, "Warnings"), lines);
 }
 
 /** @param {Report} report */
-export function notes({ text }) {
-  return el("section.notes", { "data-key": "notes", "aria-label": "More from status" },
-    [text.map, text.data, text.security].map(paragraphs));
-}
+export const notes = (report) =>
+  el("section.notes", { "data-key": "notes", "aria-label": "More from status" }, sortTexts(report).notes);

@@ -70,8 +70,9 @@ export function replace(parent, ...children) {
 const kindOf = (node) => `${node.nodeName} ${node instanceof HTMLElement ? node.dataset.key : ""}`;
 
 /**
- * Like replace(), but keeps the nodes that are already there, and so the focus, the selection and the scroll position.
- * The attribute data-key tells siblings apart. The handlers of `children` must not refer to their own nodes.
+ * Like replace(), but keeps the nodes that are already there, and so the focus, the selection, the scroll position
+ * and open <details>. The attribute data-key tells siblings apart.
+ * The handlers of `children` must not refer to their own nodes.
  * @param {Element} parent
  * @param {Child[]} children
  */
@@ -98,7 +99,7 @@ function update(old, fresh) {
   if (old instanceof Text) return;
   const [target, source] = /** @type {[HTMLElement, HTMLElement]} */ ([old, fresh]);
   for (const name of target.getAttributeNames()) {
-    if (!source.hasAttribute(name)) target.removeAttribute(name);
+    if (!source.hasAttribute(name) && name !== "open") target.removeAttribute(name);
   }
   for (const { name, value } of source.attributes) {
     if (name === "style") target.style.cssText = value; // The content security policy forbids the attribute.

@@ -44,7 +44,7 @@ async function presign(method, target, signal) {
  * @param {string} url
  */
 async function failureOf(reply, method, url) {
-  const xml = reply.responseType ? null : reply.responseXML;
+  const xml = reply.responseType || !reply.responseText ? null : reply.responseXML;
   const named = { code: textIn(xml, "Error > Code"), message: textIn(xml, "Error > Message") };
   const isWrite = method !== "GET" && method !== "HEAD";
   const { code, message } = (!named.code && !isWrite && ERRORS_BY_STATUS.get(reply.status)) || named;

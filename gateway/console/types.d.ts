@@ -118,6 +118,7 @@ export interface Report {
   pools: Pool[];
   changes: Change[];
   capacity: { used_bytes: number; free_bytes: number; fullness: number };
+  data: { lost: number; lacking: number };
   next: Step | null;
   text: Record<"health" | "map" | "rebalancing" | "warnings" | "data" | "security" | "next", string> & {
     pools: Record<string, string>;

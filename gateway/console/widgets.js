@@ -171,7 +171,8 @@ export function loader(pageSignal, render) {
 
 /** @param {Child[]} text */
 export function toast(...text) {
-  const node = el("div.notice", { role: "status" }, el("p", {}, text));
+  const node = el("div.notice.toast", { role: "status" }, el("p", {}, text));
+  byId("toasts").querySelector(".toast")?.remove();
   byId("toasts").append(node);
   setTimeout(() => node.remove(), TOAST_MS);
 }
