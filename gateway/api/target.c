@@ -241,7 +241,7 @@ static void find_route(struct fields *fields, const char *method, const char *pa
         if (strncmp(path, route->path, bytes) != 0 || (path[bytes] && (path[bytes] != '/' || !tail_parameter(route))))
             continue;
         methods |= route->methods;
-        if (route->methods & wanted) {
+        if (route->methods & wanted || (route->begin == begin_file && text_is(method, "HEAD"))) {
             target->route = route;
             return;
         }
