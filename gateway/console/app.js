@@ -7,7 +7,7 @@ import { closeDialogs } from "./dialogs.js";
 import { byId, el, patch, replace } from "./dom.js";
 import { keysPage } from "./keys.js";
 import { loginPage, refreshUser } from "./login.js";
-import { currentRoute, link, rewrite, setTitle } from "./routes.js";
+import { currentRoute, link, reopen, rewrite, setTitle } from "./routes.js";
 import { session, setSession, watchSession } from "./session.js";
 import { dropUploads } from "./uploads.js";
 import { usersPage } from "./users.js";
@@ -68,10 +68,13 @@ function showPage(reason = "") {
   shownFor = authority();
   closeDialogs();
   const main = byId("main");
+  const fieldName = document.activeElement?.getAttribute("name"); // A field that opens a page keeps the focus.
   replace(main, session ? pageFor(session.user) : loginPage(reason));
   showHeader();
   scrollTo(0, 0);
-  main.querySelector(session ? "h1" : "input")?.focus({ preventScroll: true });
+  const field = fieldName ? main.querySelector(`[name="${fieldName}"]`) : null;
+  const start = /** @type {HTMLElement | null} */ (field ?? main.querySelector(session ? "h1" : "input"));
+  start?.focus({ preventScroll: true });
 }
 
 watchSession((reason) => {
@@ -85,6 +88,9 @@ watchSession((reason) => {
 addEventListener("hashchange", () => {
   showPage();
   void refreshUser();
+});
+byId("pages").addEventListener("click", ({ target }) => {
+  if (target instanceof HTMLAnchorElement && target.hash === location.hash) reopen();
 });
 document.addEventListener("visibilitychange", () => document.hidden || refreshUser());
 addEventListener("unhandledrejection", (event) => toastFailure(event.reason));

@@ -4,10 +4,10 @@
 import { get } from "./api.js";
 import { messageOf } from "./http.js";
 
-const CURRENT_MS = 4700; // A report comes every 2 s.
+const CURRENT_MS = 4900; // A report comes every 2 s, and after about 4 s when hosts begin to hang.
 const ANSWER_MS = 12_000;
 const RETRY_MS = 1000;
-const TICK_MS = 250;
+const TICK_MS = 100;
 
 /**
  * @typedef {object} Feed

@@ -44,8 +44,9 @@ function lookOf(host, { report, isCurrent }) {
   if (host.state !== "up") return "down";
   if (host.notable) return "notable";
   const gain = (host.wanted_slots ?? host.slots) - host.slots;
-  if (gain > 0 || report.changes.some((change) => change.added.includes(host.id))) return "gains";
-  return gain < 0 || report.changes.some((change) => change.removed.includes(host.id)) ? "loses" : "up";
+  const changes = report.changes.filter((change) => change.shards === 1);
+  if (gain > 0 || changes.some((change) => change.added.includes(host.id))) return "gains";
+  return gain < 0 || changes.some((change) => change.removed.includes(host.id)) ? "loses" : "up";
 }
 
 /**
@@ -159,7 +160,7 @@ function overview(view) {
   return el("aside.details", { "data-key": "overview", "aria-label": "Legend" },
     el("div.legend", {}, legend),
     problems(view),
-    el("p.hint", {}, "Blue shows how full a disk is. Choose one for its details."));
+    el("p.hint", {}, "Each disk shows how full it is. Choose one for its details; the arrow keys move on."));
 }
 
 /** @param {Report} report */

@@ -2,7 +2,7 @@
 
 /** @import { Change, Pool, Report } from "./types.js" */
 /** @import { View } from "./cluster.js" */
-import { linesOf, paragraphs, toneOf } from "./cluster-text.js";
+import { isChanging, linesOf, paragraphs, toneOf } from "./cluster-text.js";
 import { el } from "./dom.js";
 import { percent, plural, sentence, size, some } from "./format.js";
 import { badge, button } from "./widgets.js";
@@ -43,7 +43,7 @@ function drawCode(code) {
  */
 function verdict(pool, report) {
   const [line = "", ...more] = linesOf(report.text.pools[pool.name]);
-  const end = / on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? (toleranceOf(pool) < 0 ? "has no quorum" : line);
+  const end = / on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? (pool.read_tolerance < 0 ? "has no quorum" : line);
   const details = more.filter((each) => !/^ +(holds:|garbage: 0 B; open uploads: 0$)/.test(each));
   return [
     el("p", {}, sentence(end.replace(/(loss of (\d+) more)(?=[,;]|$)/, (_, words, number) =>
@@ -67,6 +67,7 @@ function content({ usage, objects }) {
  */
 function poolRow(pool, { report, isCurrent, choice, choose }) {
   const health = isCurrent ? pool.health : "unknown";
+  const word = (isCurrent && /: ([a-z ]+),/.exec(report.text.pools[pool.name] ?? "")?.[1]) || health.replace("_", " ");
   const holders = report.hosts.filter((host) => Object.hasOwn(host.pools, pool.name)).map((host) => host.id);
   const kind = pool.objects ? "objects" : pool.transactional ? "transactional" : "plain";
   const isMarked = choice.pool === pool.name;
@@ -79,7 +80,7 @@ function poolRow(pool, { report, isCurrent, choice, choose }) {
   };
   return el("article.pool", attributes,
     el("div", {},
-      el("h3", {}, `${pool.name} `, badge(health.replace("_", " "), toneOf(health))),
+      el("h3", {}, `${pool.name} `, badge(word, toneOf(health))),
       el("small", {}, `${kind}, ${plural(pool.shards, "shard")}`)),
     drawCode(pool.code),
     el("div", {}, isCurrent && verdict(pool, report)),
@@ -104,8 +105,9 @@ function changeRow({ pool, state, from, to, added, removed, shards, done_shards,
   const amounts = [
     progress !== null && percent(progress),
     shards > 1 && `${done_shards} of ${shards} shards done`,
-    added.length > 0 && `adds ${some(added)}`,
-    removed.length > 0 && `removes ${some(removed)}`,
+    // These hosts are those of one shard, so they would mislead for several.
+    shards === 1 && added.length > 0 && `adds ${some(added)}`,
+    shards === 1 && removed.length > 0 && `removes ${some(removed)}`,
   ];
   const value = progress ?? (state === "moving" && !done_shards ? undefined : done_shards / shards);
   return el("div.change", { "data-key": pool, "data-change": pool },
@@ -113,14 +115,14 @@ function changeRow({ pool, state, from, to, added, removed, shards, done_shards,
     el("div.codes", {}, drawCode(from), from !== to && [el("span", { "aria-label": "to" }, "→"), drawCode(to)]),
     el("progress", { value, "aria-label": `Change of the pool ${pool}` }),
     el("p", {}, amounts.filter(Boolean).join(" · ")),
-    el("div.hint", {}, paragraphs(text)));
+    state !== "moving" && paragraphs(text));
 }
 
 /** @param {Report} report */
 export function changes(report) {
   const rebalancing = paragraphs(report.text.rebalancing);
-  return report.changes.length + rebalancing.length > 0 && el("section.card.changes", { "data-key": "changes" },
+  return isChanging(report) && el("section.card.changes", { "data-key": "changes" },
     el("h2", {}, "Changes under way"),
     report.changes.map(changeRow),
-    rebalancing);
+    rebalancing.length > 0 && el("div.hint", {}, rebalancing));
 }

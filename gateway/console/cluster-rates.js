@@ -8,6 +8,7 @@ const SPAN_MS = 120_000;
 const GAP_MS = 6000;
 const WIDTH = 120;
 const HEIGHT = 28;
+const HEADROOM = 1.2;
 
 /** @typedef {{ timeMs: number, values: (number | null)[] }} Sample one value for each of RATES */
 
@@ -58,7 +59,7 @@ export function withSample(samples, report, timeMs) {
  * @param {number} scaleMin
  */
 function sparkline(samples, index, scaleMin) {
-  const top = Math.max(scaleMin, ...samples.map((sample) => sample.values[index] ?? 0));
+  const top = HEADROOM * Math.max(scaleMin, ...samples.map((sample) => sample.values[index] ?? 0));
   const endMs = samples.at(-1)?.timeMs ?? 0;
   const spanMs = Math.max(endMs - (samples[0]?.timeMs ?? 0), SPAN_MS / 6);
   let lastMs = 0;

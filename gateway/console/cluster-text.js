@@ -39,15 +39,25 @@ export function nextStep({ next, text }) {
   return lines.length > 0 && el("section.card.next", { "data-key": "next" }, el("h2", {}, "Next step"), lines);
 }
 
+/** @param {Report["text"]} text */
+export const hasWeakMap = (text) => /^[^:]*: (at risk|unavailable)/.test(text.map);
+
+/** @param {Report} report */
+export const isChanging = ({ changes, rebalancing }) =>
+  changes.length > 0 || Boolean(rebalancing?.moving || rebalancing?.waiting || rebalancing?.held);
+
 /**
  * The texts on the map and on the data are warnings while those have a problem, and else footnotes.
  * @param {Report} report
  */
-function sortTexts({ text, data }) {
+function sortTexts(report) {
+  const { text, data } = report;
   const texts = [
-    { lines: text.warnings.replace(/^warning: /gm, ""), isWarning: true },
-    { lines: text.map, isWarning: /^[^:]*: (at risk|unavailable)/.test(text.map) },
+    ...text.warnings.split(/\n(?! )/).map((lines) =>
+      ({ lines: lines.replace(/^warning: /, ""), isWarning: !lines.startsWith("note: ") })),
+    { lines: linesOf(text.map)[0] ?? "", isWarning: hasWeakMap(text) },
     { lines: text.data, isWarning: data.lost + data.lacking > 0 },
+    { lines: isChanging(report) ? "" : text.rebalancing, isWarning: false },
     { lines: text.security, isWarning: false },
   ];
   return {

@@ -7,7 +7,7 @@ import { followCluster } from "./cluster-feed.js";
 import { picture } from "./cluster-picture.js";
 import { changes, pools, toleranceOf } from "./cluster-pools.js";
 import { rates, withSample } from "./cluster-rates.js";
-import { nextStep, notes, toneOf, warnings } from "./cluster-text.js";
+import { hasWeakMap, nextStep, notes, toneOf, warnings } from "./cluster-text.js";
 import { el, patch } from "./dom.js";
 import { clock, plural, some } from "./format.js";
 import { link, rewrite, setTitle } from "./routes.js";
@@ -17,31 +17,38 @@ import { link, rewrite, setTitle } from "./routes.js";
  * @typedef {{ report: Report, isCurrent: boolean, choice: Choice, choose: (change: Choice) => void }} View
  */
 
-const SIGNS = { good: "✓", warn: "!", bad: "×", plain: "?" };
+/** @type {Record<string, string>} */
+const SIGNS = { healthy: "✓", degraded: "!", at_risk: "!", unavailable: "×", unknown: "?" };
 
 /** @param {Report} report */
 const absentHosts = (report) => report.hosts.filter((host) => host.state !== "up").map((host) => host.id);
 
 /** @param {Report} report */
-function summaryOf(report) {
+function hostsInWords(report) {
   const absent = absentHosts(report);
   const total = report.hosts.length;
-  const hosts = absent.length
-    ? `${total - absent.length} of ${plural(total, "host")} up; not serving: ${some(absent)}.`
-    : total === 1 ? "Its host is up." : `All ${total} hosts are up.`;
-  const tolerance = Math.min(...report.pools.map(toleranceOf));
-  const weakest = some(report.pools.filter((pool) => toleranceOf(pool) === tolerance).map((pool) => pool.name), 4);
-  if (!report.pools.length) return hosts;
-  if (tolerance < 0) return `${hosts} Pools without a quorum: ${weakest}.`;
-  if (tolerance === 0) return `${hosts} One more failure can stop these pools: ${weakest}.`;
-  return `${hosts} Every pool tolerates the loss of ${plural(tolerance, "more host")}.`;
+  if (absent.length) return `${total - absent.length} of ${plural(total, "host")} up; not serving: ${some(absent)}.`;
+  return total === 1 ? "Its host is up." : `All ${total} hosts are up.`;
+}
+
+/**
+ * The cause of a bad verdict may also be the map, lost values or full disks. So this reassures only if all agree.
+ * @param {Report} report
+ */
+function poolsInWords({ pools, health, text }) {
+  const worst = pools.filter((pool) => pool.health === health).map((pool) => pool.name);
+  const tolerance = Math.min(...pools.map(toleranceOf));
+  if (!worst.length) return pools.length ? "The cause is not in a pool; see below." : "";
+  if (health === "unavailable" || health === "at_risk") return `Affected pools: ${some(worst, 4)}.`;
+  if (tolerance < 1 || hasWeakMap(text)) return "";
+  return `Every pool tolerates the loss of ${plural(tolerance, "more host")}.`;
 }
 
 /** @param {Feed} feed */
 function verdictOf({ report, isCurrent, trouble, receivedMs }) {
   if (report && isCurrent) {
-    const title = `The cluster is ${report.health.replace("_", " ")}`;
-    return { health: report.health, title, text: summaryOf(report) };
+    const text = `${hostsInWords(report)} ${poolsInWords(report)}`;
+    return { health: report.health, title: `The cluster is ${report.text.health.trim()}`, text };
   }
   const absent = report ? absentHosts(report) : [];
   const text = [
@@ -56,10 +63,9 @@ function verdictOf({ report, isCurrent, trouble, receivedMs }) {
 /** @param {Feed} feed */
 function banner(feed) {
   const { health, title, text } = verdictOf(feed);
-  const tone = toneOf(health);
   setTitle(title);
-  return el(`section.health.${tone}`, { "data-key": "health", "data-health": health, id: "health" },
-    el("span.sign", { "aria-hidden": "true" }, SIGNS[tone]),
+  return el(`section.health.${toneOf(health)}`, { "data-key": "health", "data-health": health, id: "health" },
+    el("span.sign", { "aria-hidden": "true" }, SIGNS[health]),
     el("div", { role: "status" }, el("h1", { tabindex: -1 }, title), el("p", {}, text)),
     feed.report && el("small", {}, feed.report.cluster));
 }
@@ -78,7 +84,8 @@ export function clusterPage({ query, signal }) {
   function choose(change) {
     rewrite(link("cluster", Object.assign(choice, change)));
     draw();
-    if (change.pool) page.querySelector("#picture")?.scrollIntoView({ block: "nearest" });
+    const target = page.querySelector(change.pool ? "#picture" : ".disk[aria-current]");
+    if (change.pool || change.host) target?.scrollIntoView({ block: "nearest" });
   }
 
   function draw() {

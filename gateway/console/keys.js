@@ -19,7 +19,7 @@ const PAGE_ENTRIES = 100;
  * @param {string} pool
  */
 function poolChooser({ user, signal }, pool) {
-  const chooser = el("select");
+  const chooser = el("select", { name: "pool" });
   chooser.onchange = () => location.assign(link("keys", { pool: chooser.value }));
 
   /** @param {string[]} pools */

@@ -152,9 +152,9 @@ async function deleteBelow(bucket, prefix, { signal, report }) {
       report(`Deleted ${plural(doneCount, "object")} so far…`);
     }
   } catch (error) {
-    const sofar = `${plural(doneCount, "object")} had been deleted by then.`;
-    if (error instanceof Failure) throw doneCount ? new Failure(error.code, `${error.message} ${sofar}`) : error;
-    throw signal.aborted ? new Failure("canceled", `You have stopped the deletion. ${sofar}`) : error;
+    const soFar = `At least ${plural(doneCount, "object")} had been deleted by then.`;
+    if (error instanceof Failure) throw doneCount ? new Failure(error.code, `${error.message} ${soFar}`) : error;
+    throw signal.aborted ? new Failure("canceled", `You have stopped the deletion. ${soFar}`) : error;
   }
 }
 

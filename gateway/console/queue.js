@@ -67,7 +67,7 @@ export function queueView(address, { isWritable, signal }) {
     ]);
     return [
       el("div.toolbar", {},
-        el("h2", {}, "Jobs ", el("small", {}, `${count(waiting)} waiting, ${count(taken)} taken, delayed or dead`)),
+        el("h2", {}, "Jobs ", el("small", {}, `${count(waiting)} waiting, ${count(taken)} taken or delayed`)),
         button("Refresh", list.reload)),
       jobs.length > 0 && table("jobs", ["Job", "State", "Attempts", "Value", "Actions"], jobs.map(row)),
       more ? el("p.hint", {}, `These are the first ${count(jobs.length)} jobs.`)

@@ -29,7 +29,10 @@ export function kindOf(bytes) {
  * @param {AbortSignal} signal
  */
 export async function readValue(address, signal) {
-  const reply = await request("GET", "kv", { query: address, signal });
+  const reply = await request("GET", "kv", { query: address, signal }).catch((error) => {
+    if (!failedWith(error, "not_found")) throw error;
+    throw new Failure("not_found", "This key does not exist. It may have expired, or somebody has deleted it.");
+  });
   const ttl = reply.getResponseHeader("Areg-TTL-Ms");
   return {
     bytes: new Uint8Array(/** @type {ArrayBuffer} */ (reply.response)),

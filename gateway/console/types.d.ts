@@ -118,6 +118,7 @@ export interface Report {
   pools: Pool[];
   changes: Change[];
   capacity: { used_bytes: number; free_bytes: number; fullness: number };
+  rebalancing: { moving: number; waiting: number; held: number } | null;
   data: { lost: number; lacking: number };
   next: Step | null;
   text: Record<"health" | "map" | "rebalancing" | "warnings" | "data" | "security" | "next", string> & {

@@ -8,6 +8,7 @@ import { button, named, rowButton } from "./widgets.js";
 
 const PUT_BYTES_MAX = 5 * 2 ** 30;
 const LOOK_FIRST_BYTES = 256 * 2 ** 10; // Sending a smaller file in vain costs less than a further request.
+const UNREPORTED_BYTES_MAX = 32 * 2 ** 20; // Progress is reported late, so this much more may have been sent.
 const SILENCE_MS = 60_000;
 const PARALLEL_UPLOADS = 3;
 const ROWS_MAX = 50;
@@ -22,6 +23,7 @@ const DRAW_MS = 100;
  * @property {State} state
  * @property {number} sentBytes
  * @property {boolean} [mayReplace]
+ * @property {boolean} [hasBegunPut]
  * @property {string} [message]
  * @property {AbortController} [sending]
  */
@@ -62,6 +64,8 @@ async function put(upload, signal) {
     throw new Failure("invalid", "The browser cannot read this file. If it has changed, choose it again.");
   });
   if (!mayReplace && file.size > LOOK_FIRST_BYTES && (await exists(upload, signal))) return "exists";
+  signal.throwIfAborted();
+  upload.hasBegunPut = true;
   await s3("PUT", { bucket, key }, {
     headers: mayReplace ? {} : { "If-None-Match": "*" },
     body: file,
@@ -80,12 +84,12 @@ async function run(upload) {
   const { signal } = (upload.sending = new AbortController());
   upload.state = "sending";
   upload.sentBytes = 0;
+  upload.hasBegunPut = false;
   try {
     upload.state = await put(upload, signal);
   } catch (error) {
-    // Progress is reported late, so the rest of a file may have left before the cancel.
-    const mayHaveArrived = upload.file.size - upload.sentBytes < 32 * 2 ** 20;
-    const failure = signal.aborted && mayHaveArrived ? unknownOutcome("You canceled near the upload's end.") : error;
+    const mayHaveArrived = upload.hasBegunPut && upload.file.size - upload.sentBytes < UNREPORTED_BYTES_MAX;
+    const failure = signal.aborted && mayHaveArrived ? unknownOutcome("The file may have arrived already.") : error;
     upload.message = messageOf(failure);
     if (failedWith(failure, "unknown")) upload.state = "unknown";
     else if (failedWith(failure, "PreconditionFailed")) upload.state = "exists";

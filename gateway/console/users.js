@@ -89,7 +89,7 @@ async function revoke(user, access_key) {
     title: "Revoke this key?",
     body: [
       el("p", {}, "This revokes the key ", named(access_key), " of ", named(user.name),
-        ". Its token, its secret key and its shared links stop working at once.",
+        ". Its token, its secret key and its shared links stop working within a second.",
         isLast && " The user has no other key."),
       isMe(user) && warning(isLast
         ? `This is your only key, so you will lock yourself out. ${WAY_BACK}`
