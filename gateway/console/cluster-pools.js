@@ -109,13 +109,15 @@ function changeRow({ pool, state, from, to, added, removed, shards, done_shards,
     shards === 1 && added.length > 0 && `adds ${some(added)}`,
     shards === 1 && removed.length > 0 && `removes ${some(removed)}`,
   ];
+  const title = pool === ".map" ? "The cluster's map" : `Pool ${pool}`;
   const value = progress ?? (state === "moving" && !done_shards ? undefined : done_shards / shards);
   return el("div.change", { "data-key": pool, "data-change": pool },
-    el("header", {}, el("h3", {}, `Pool ${pool}`), badge(state, state === "moving" ? "plain" : "warn")),
+    el("header", {}, el("h3", {}, title), badge(state, state === "moving" ? "plain" : "warn")),
     el("div.codes", {}, drawCode(from), from !== to && [el("span", { "aria-label": "to" }, "→"), drawCode(to)]),
-    el("progress", { value, "aria-label": `Change of the pool ${pool}` }),
-    el("p", {}, amounts.filter(Boolean).join(" · ")),
-    state !== "moving" && paragraphs(text));
+    el("div", {},
+      el("progress", { value, "aria-label": `${title}: progress` }),
+      el("p", {}, amounts.filter(Boolean).join(" · ")),
+      state !== "moving" && paragraphs(text)));
 }
 
 /** @param {Report} report */
