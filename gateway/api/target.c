@@ -267,6 +267,8 @@ static void read_uri(struct fields *fields, const struct target_text *text, stru
     char *tail = path + strlen(target->route->path);
     if (tail[0] && tail[1])
         read_parameter(fields, tail_parameter(target->route), decode(fields, tail + 1, '+'), target, &given);
+    if (target->route->begin == begin_file) /* Mail programs add parameters to links. */
+        query = NULL;
     for (char *value; !fields->error && (value = strsep(&query, "&"));) {
         const char *name = strsep(&value, "=");
         if (value)
