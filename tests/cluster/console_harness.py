@@ -18,6 +18,7 @@ try:
     from selenium import webdriver
     from selenium.common.exceptions import StaleElementReferenceException
     from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
+    from selenium.webdriver.remote.file_detector import UselessFileDetector
 except ImportError:
     webdriver = None
 
@@ -26,6 +27,7 @@ CHROMEDRIVER = "/usr/bin/chromedriver"
 HAS_BROWSER = bool(webdriver and CHROMIUM and os.path.exists(CHROMEDRIVER))
 NO_BROWSER = "chromium, chromium-driver or python3-selenium is missing; run scripts/setup.sh --tests"
 SECONDS_MAX = 30  # for one step
+TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"  # WebDriver's codes of these keys
 
 FLAGS = ["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--no-proxy-server", "--lang=en-US",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-background-networking",
@@ -54,8 +56,8 @@ function names(element) {
             ...labels.flatMap((label) => [...label.children].map(words))];
 }
 const root = within ?? [...document.querySelectorAll("dialog:modal")].pop() ?? document;
-return [...root.querySelectorAll(selector)].filter(
-    (element) => element.checkVisibility() && (name === null || names(element).includes(name)));
+return [...document.querySelectorAll(selector)].filter((element) =>
+    root.contains(element) && element.checkVisibility() && (name === null || names(element).includes(name)));
 """
 
 
@@ -75,13 +77,16 @@ class Browser(harness.Workspace):
             options = webdriver.ChromeOptions()
             options.binary_location = CHROMIUM
             options.arguments.extend(self._flags)
+            options.add_experimental_option("prefs", {
+                "download.default_directory": str(self.downloads),
+                "profile.default_content_setting_values.automatic_downloads": 1,
+            })
             options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
             connection = ChromiumRemoteConnection(f"http://{address}", "goog", "chrome", ignore_proxy=True)
-            self.driver = webdriver.Remote(connection, options=options)
+            self.driver = webdriver.Remote(connection, options=options, file_detector=UselessFileDetector())
             stack.callback(self.driver.quit)
             self.driver.set_page_load_timeout(SECONDS_MAX)
             self.downloads.mkdir()
-            self.devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.downloads))
             self.resize(*self._size)
             self._stack = stack.pop_all()
         return self
@@ -120,6 +125,19 @@ class Browser(harness.Workspace):
         assert not problems, f"the browser's log has errors: {problems}"
 
     # The window
+
+    def new_tab(self):
+        self.driver.switch_to.new_window("tab")
+        self.resize(*self._size)
+
+    def start_over(self):
+        """Replace all tabs by an empty one, and forget the downloads."""
+        old_tabs = self.driver.window_handles
+        self.new_tab()
+        for tab in old_tabs:
+            self.devtools("Target.closeTarget", targetId=tab)
+        for path in self.downloads.iterdir():
+            path.unlink()
 
     def open(self, url):
         self.driver.get(url)
@@ -199,6 +217,10 @@ class Browser(harness.Workspace):
         field = self.find("field", label)
         field.clear()
         field.send_keys(text)
+
+    def choose(self, name, path):
+        """Answer the file chooser of a button. The hidden input follows the button."""
+        self.run("return arguments[0].nextElementSibling", self.find("button", name)).send_keys(str(path))
 
     def press(self, *keys):
         """Type into whatever has the focus."""
