@@ -462,6 +462,12 @@ typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
  */
 AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg_op_options *options,
                                    areg_host_fn *each, void *arg) AREG_MUST_USE;
+/**
+ * Write the hosts that the handle knows of as seeds for areg_open(), with their keys: as many as fit, and a NUL. So
+ * another process can find the cluster, also if the handle's own seeds are gone. It asks no host. Since 0.4.0.
+ * Returns  the length of the text; 0 until a host has answered.
+ */
+AREG_API size_t areg_seeds(struct areg_client *client, char *text, size_t room_bytes);
 
 /* ---------------------------------------------------------------- watching */
 

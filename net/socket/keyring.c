@@ -108,6 +108,14 @@ enum areg_error keyring_learn(struct keyring *keyring, const struct allow_list *
     return error;
 }
 
+struct allow_list *keyring_list(struct keyring *keyring)
+{
+    pthread_mutex_lock(&keyring->lock);
+    struct allow_list *list = keyring->learned ? allow_ref(keyring->learned) : NULL;
+    pthread_mutex_unlock(&keyring->lock);
+    return list;
+}
+
 bool keyring_trusts(struct keyring *keyring, const struct public_key *key, const struct host_id *host)
 {
     pthread_mutex_lock(&keyring->lock);

@@ -32,6 +32,8 @@ void keyring_set_own(struct keyring *keyring, const struct key_pair *own);
 enum areg_error keyring_learn(struct keyring *keyring, const struct allow_list *list) MUST_USE;
 /** A listed key is trusted only for the host that it is named after. */
 bool keyring_trusts(struct keyring *keyring, const struct public_key *key, const struct host_id *host);
+/** The hosts' records that it has learnt, one reference; NULL: none yet. */
+struct allow_list *keyring_list(struct keyring *keyring);
 
 /**
  * Whether hosts without a key may be reached in the open; at first they may not. Only a host allows this, and only
