@@ -21,11 +21,15 @@ export const linesOf = (text) => (text ?? "").split("\n").filter((line) => line.
 export const paragraphs = (text) =>
   linesOf(text).map((line) => el(line.startsWith(" ") ? "p.detail" : "p", {}, line.trim()));
 
+/** A gateway that is cut off sees the same as if all hosts were lost, so it must not advise a rescue. */
+const CUT_OFF = "No host answers this gateway. Check the hosts and the network, and run on another machine: " +
+  "areg-reconfig status";
+
 /** @param {Report} report */
-export function nextStep({ next, text }) {
+export function nextStep({ next, text, hosts }) {
   const commands = [next, next?.if_gone, next?.meanwhile].flatMap((step) => step?.command || []);
   commands.sort((a, b) => b.length - a.length); // One may begin with another.
-  const lines = linesOf(text.next).map((line) => {
+  const lines = linesOf(hosts.every((host) => host.state === "down") ? CUT_OFF : text.next).map((line) => {
     const words = line.trim().replace(/^next: /, "");
     const command = commands.find((each) => words.includes(each)) ?? /: (areg\S* [^;()]+)$/.exec(words)?.[1];
     if (!command) return el("p", {}, sentence(words));
@@ -40,7 +44,7 @@ export function nextStep({ next, text }) {
 }
 
 /** @param {Report["text"]} text */
-export const hasWeakMap = (text) => /^[^:]*: (at risk|unavailable)/.test(text.map);
+export const hasWeakMap = (text) => /^map[^:]*: (at risk|unavailable)/m.test(text.map);
 
 /** @param {Report} report */
 export const isChanging = ({ changes, rebalancing }) =>
@@ -55,7 +59,8 @@ function sortTexts(report) {
   const texts = [
     ...text.warnings.split(/\n(?! )/).map((lines) =>
       ({ lines: lines.replace(/^warning: /, ""), isWarning: !lines.startsWith("note: ") })),
-    { lines: linesOf(text.map)[0] ?? "", isWarning: hasWeakMap(text) },
+    ...linesOf(text.map).filter((line) => /^(\S| +warning: )/.test(line)).map((line) =>
+      ({ lines: line.replace(/^ +warning: /, ""), isWarning: !/^map[^:]*: (healthy|degraded)/.test(line) })),
     { lines: text.data, isWarning: data.lost + data.lacking > 0 },
     { lines: isChanging(report) ? "" : text.rebalancing, isWarning: false },
     { lines: text.security, isWarning: false },

@@ -149,7 +149,12 @@ export function folderPage(bucket, { query, user, signal }) {
   /** @param {string} typed */
   function filter(typed) {
     position = { prefix: folder + typed, token: undefined };
-    rewrite(link(`buckets/${bucket}`, { prefix: position.prefix }));
+    const href = link(`buckets/${bucket}`, { prefix: position.prefix });
+    if (folderOf(position.prefix) !== folder) {
+      location.assign(href); // Uploads and downloads must use the folder that is listed.
+      return;
+    }
+    rewrite(href);
     list.reload();
   }
 

@@ -191,6 +191,7 @@ export async function deleteBucket(bucket) {
     async run(work) {
       if (content && typed.value.trim() !== bucket) throw new Failure("invalid", `Type ${bucket} to delete it.`);
       if (content) await deleteBelow(bucket, "", work);
+      if (work.signal.aborted) throw new Failure("canceled", "The bucket stays, but its objects are already deleted.");
       await s3("DELETE", { bucket });
     },
   });

@@ -12,6 +12,7 @@ import { Failure, send, unknownOutcome } from "./http.js";
 const ERRORS_BY_STATUS = new Map([
   [403, { code: "AccessDenied", message: "" }],
   [404, { code: "NoSuchKey", message: "This object does not exist. Somebody may have deleted it." }],
+  [500, { code: "InternalError", message: "The gateway cannot read this object. Its log says why." }],
   [503, { code: "SlowDown", message: "The cluster is unavailable or busy; try again." }],
 ]);
 

@@ -130,6 +130,11 @@ export function dropUploads() {
  */
 export function startUploads(bucket, files) {
   if (!isUploading()) uploads = inState("exists", "failed", "unknown");
+  // Two uploads of one object would race.
+  const keys = new Set(files.map(({ key }) => key));
+  const outdated = new Set(uploads.filter((upload) => upload.bucket === bucket && keys.has(upload.key)));
+  cancel([...outdated]);
+  uploads = uploads.filter((upload) => !outdated.has(upload));
   const message = `The console uploads files of up to ${size(PUT_BYTES_MAX)}. Use an S3 client: aws s3 cp, or rclone.`;
   for (const { key, file } of files) {
     const upload = { bucket, key, file, sentBytes: 0 };

@@ -1,10 +1,11 @@
 // The page of the users.
 
-/** @import { Child, NewKey, User, Visit } from "./types.js" */
+/** @import { Child, NewKey, Rights, User, Visit } from "./types.js" */
 import { get, post } from "./api.js";
 import { ask, tell } from "./dialogs.js";
 import { el } from "./dom.js";
 import { date } from "./format.js";
+import { Failure } from "./http.js";
 import { refreshUser } from "./login.js";
 import { describeRights, NO_RIGHTS, rightsForm } from "./rights.js";
 import { session } from "./session.js";
@@ -67,14 +68,37 @@ function rotate(user) {
   return askForKey("Rotate the key", body, "Create key", () => change("rotate", user.name));
 }
 
-/** @param {User} user */
-async function editRights(user) {
+/** @param {string} name */
+async function readUser(name) {
+  /** @type {{ users: User[] }} */
+  const { users } = await get("users");
+  const user = users.find((each) => each.name === name);
+  if (!user) throw new Failure("not_found", `The user ${name} does not exist any more.`);
+  return user;
+}
+
+/**
+ * Saving replaces all rights, so it must not bring back those that somebody has withdrawn meanwhile.
+ * @param {User} shown
+ * @param {Rights} rights
+ */
+async function saveRights(shown, rights) {
+  const withoutKeys = (/** @type {User} */ user) => JSON.stringify({ ...user, keys: [] });
+  if (withoutKeys(await readUser(shown.name)) !== withoutKeys(shown)) {
+    throw new Failure("stale", "The rights have changed meanwhile. Close this dialog, and open it again.");
+  }
+  await change("set", shown.name, { body: JSON.stringify(rights) });
+}
+
+/** @param {string} name */
+async function editRights(name) {
+  const user = await readUser(name);
   const rights = rightsForm(user);
   const isDone = await ask({
     title: `Rights of ${user.name}`,
     body: [isMe(user) && warning(`This is you. Without “Admin”, you lose this page. ${WAY_BACK}`), rights.node],
     action: "Save",
-    run: () => change("set", user.name, { body: JSON.stringify(rights.read()) }),
+    run: () => saveRights(user, rights.read()),
   });
   if (isDone) toast("Saved the rights of ", named(user.name), ".");
 }
@@ -127,7 +151,7 @@ function userRow(user, reload) {
     el("span", {}, el("code", {}, access_key), el("small", {}, date(1000 * created_s))),
     rowButton("Revoke", access_key, () => revoke(user, access_key).then(reload))));
   const actions = [
-    rowButton("Edit rights", user.name, () => editRights(user).then(reload)),
+    rowButton("Edit rights", user.name, () => editRights(user.name).then(reload)),
     user.keys.length < KEYS_MAX && rowButton("Rotate", user.name, () => rotate(user).then(reload)),
     rowButton("Delete", user.name, () => remove(user).then(reload)),
   ];
