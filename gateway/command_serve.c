@@ -113,6 +113,7 @@ static enum areg_error probe(struct service *service)
 {
     const enum areg_error error = read_pool(service, service->client, service->why);
     handles_refresh(&service->gateway.handles, service->client);
+    monitor_take_seeds(&service->gateway.monitor, service->client);
     return error;
 }
 
@@ -574,7 +575,7 @@ const struct command command_serve = {
     .synopsis = "serve [FLAG...]",
     .summary = "run a gateway",
     .text =
-        "Serve the HTTP API, S3 or both, and print their addresses. For the console, open that of the API in a\n"
+        "Serve the HTTP API, S3 or both, and print their addresses. The API's address also serves the console to a\n"
         "browser. A gateway has no state, so any number may serve one cluster. Port 0 is a free one. SIGHUP reloads\n"
         "the certificate and the file of users. After SIGTERM, streams and waits end, and other requests have 10 s\n"
         "to finish.\n\n"

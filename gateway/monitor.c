@@ -1,5 +1,6 @@
 #include "gateway/monitor.h"
 
+#include "client/cli/cluster_choice.h"
 #include "core/os/program_path.h"
 #include "gateway/gateway.h"
 
@@ -62,11 +63,24 @@ static int spawn(pid_t *pid, void *arguments, int output_fd)
     return error;
 }
 
+/* Seeds may be the path of a settings file, whose other settings must stay. */
+static struct common_flags choose_flags(const struct monitor *monitor)
+{
+    struct common_flags flags = *monitor->flags;
+    const char *where = flags.seeds ? flags.seeds : cluster_choice_environment();
+    const char *path = where && !strstr(where, "://") ? where : NULL;
+    if (monitor->seeds[0] && !(path && flags.config)) {
+        flags.seeds = monitor->seeds;
+        flags.config = path ? path : flags.config;
+    }
+    return flags;
+}
+
 /* If the gateway is killed, the child ends at its next line. */
 static int start_program(struct monitor *monitor, const char *path)
 {
-    const struct common_flags *flags = monitor->flags;
-    const char *given[][2] = {{"--seeds", flags->seeds}, {"--config", flags->config}, {"--secret", flags->secret}};
+    const struct common_flags flags = choose_flags(monitor);
+    const char *given[][2] = {{"--seeds", flags.seeds}, {"--config", flags.config}, {"--secret", flags.secret}};
     const char *arguments[12] = {path, "top", "--status", "--interval", "2s"};
     for (size_t i = 0, count = 5; i < sizeof given / sizeof *given; i++)
         if (given[i][1]) {
@@ -111,7 +125,7 @@ static void take_error(struct monitor *monitor, struct slice line)
     const char *message = fields_text(&fields, document, "message");
     const bool is_unreached = text_is(fields_text(&fields, document, "error"), "unavailable");
     fail(monitor, message ? message : "areg-reconfig prints something unknown",
-         is_unreached ? "start these hosts; if they were replaced, give the gateway new seeds"
+         is_unreached ? "check that the hosts run, and that the gateway's machine reaches them"
                       : "on the gateway's machine, try: areg-reconfig top --status");
     json_decref(document);
 }
@@ -206,6 +220,15 @@ void monitor_print(struct monitor *monitor, FILE *to)
 {
     pthread_mutex_lock(&monitor->lock);
     fwrite(monitor->report.at + 1, 1, monitor->report.bytes - 2, to);
+    pthread_mutex_unlock(&monitor->lock);
+}
+
+void monitor_take_seeds(struct monitor *monitor, struct areg_client *client)
+{
+    char seeds[MONITOR_SEEDS_BYTES];
+    const size_t bytes = areg_seeds(client, seeds, sizeof seeds);
+    pthread_mutex_lock(&monitor->lock);
+    memcpy(monitor->seeds, seeds, bytes + 1);
     pthread_mutex_unlock(&monitor->lock);
 }
 

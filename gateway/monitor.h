@@ -13,6 +13,8 @@
 #include <pthread.h>
 #include <sys/types.h>
 
+enum { MONITOR_SEEDS_BYTES = 16 << 10 };
+
 /** A line of the child. */
 struct monitor_line {
     char *at;
@@ -25,7 +27,8 @@ struct monitor {
     const struct common_flags *flags; /* name the cluster */
     const struct log *log;
     pthread_mutex_t lock;
-    pid_t pid; /* 0: no child runs */
+    char seeds[MONITOR_SEEDS_BYTES]; /* "": the gateway has reached no host yet */
+    pid_t pid;                       /* 0: no child runs */
     int fd;
     uint64_t heard_ns; /* the child's start, or its last line */
     uint64_t asked_ns;
@@ -48,6 +51,8 @@ enum monitor_answer { MONITOR_REPORT, MONITOR_FAILURE, MONITOR_WAIT };
 enum monitor_answer monitor_ask(struct monitor *monitor, uint64_t since_ns, size_t *bytes, char why[WHY_TEXT_BYTES]);
 /** After MONITOR_REPORT: print the members of the newest report, without its braces. */
 void monitor_print(struct monitor *monitor, FILE *to);
+/** Let the next child begin with the hosts that this handle knows, since the seeds may be down or gone. */
+void monitor_take_seeds(struct monitor *monitor, struct areg_client *client);
 /** Call it several times a second. It ends a child that hangs, or that nobody needs. */
 void monitor_tend(struct monitor *monitor);
 void monitor_fini(struct monitor *monitor);

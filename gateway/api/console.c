@@ -36,9 +36,9 @@ static bool shares_origin_with_s3(const struct exchange *exchange)
 
 void begin_file(struct exchange *exchange)
 {
-    const char *name = exchange->target.name ? exchange->target.name : "index.html";
+    const char *name = text_is(exchange->target.route->path, "/") ? "index.html" : exchange->target.name;
     const struct console_file *file = CONSOLE_FILES;
-    while (file->name && !text_is(file->name, name))
+    while (file->name && !text_is(name, file->name))
         file++;
     if (shares_origin_with_s3(exchange))
         exchange_fail(exchange, OUTCOME_DENIED, "the console needs another name or port than S3 has; see --s3-url");

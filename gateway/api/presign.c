@@ -137,7 +137,7 @@ void begin_presign(struct exchange *exchange)
     struct origin origin;
     struct draft url = {0};
     if (!address->is_known)
-        fields_fail(&fields, AREG_EINVAL, "this gateway knows no S3; start it with --s3, or with --s3-url");
+        fields_fail(&fields, AREG_EINVAL, "this gateway does not serve S3; start it with --s3, or with --s3-url");
     else if (!s3_address_resolve(address, exchange->host, &origin))
         fields_fail(&fields, AREG_EINVAL, "the header Host must name this machine, unless the gateway has --s3-url");
     if (fields.error || !make_url(&fields, exchange, &origin, &url)) {

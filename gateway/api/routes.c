@@ -79,7 +79,7 @@ const struct route ROUTES[] = {
     {"presign", POST, "/v1/presign", NEED_USER, "", "timeout", BODY_JSON, .begin = begin_presign},
 
     {"console", GET, "/", NEED_NOTHING, "", "", .begin = begin_file},
-    {"console", GET, "/console", NEED_NOTHING, "name", "", .begin = begin_file},
+    {"console", GET, "/console", NEED_NOTHING, "", "name", .begin = begin_file},
     {0},
 };
 /* clang-format on */

@@ -190,9 +190,9 @@ static enum exit_code run_top(struct call *call)
     const struct flag flags[] = {{"interval", 'i', FLAG_DURATION, &interval_ns, "TIME",
                                   "the time between frames (default: 1s)", INTERVAL_NS_MIN, INTERVAL_NS_MAX},
                                  {"count", 'n', FLAG_COUNT, &frame_count, "N",
-                                  "print N plain frames, and exit (default: no end; --json: 1)", 1, 0},
+                                  "print N plain frames, and exit (default: no end; --json alone: 1)", 1, 0},
                                  {"status", 0, FLAG_SWITCH, &has_status, NULL,
-                                  "print JSON with the words and the next step of status, without end", 0, 0},
+                                  "print lines of JSON that also have the words and the next step of status", 0, 0},
                                  {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))

@@ -143,6 +143,9 @@ static bool print_words(struct json_writer *json, const struct top_status *shown
     status_print_moves(to, shown->admin, status);
     end_part(&parts, "rebalancing");
     status_print_warnings(to, shown->admin, status, shown->restore);
+    if (view_has_limited_key(&status->view))
+        fputs("note: this report cannot show an unfinished import; areg-reconfig status with an admin's key does\n",
+              to);
     end_part(&parts, "warnings");
     census_print(to, &status->view, &status->census, false);
     census_print_scrubs(to, &status->view);
