@@ -172,10 +172,11 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
         return false;
     struct call_slot *slot = &call->slots[submission->slot];
     *slot = (struct call_slot){.call = call, .lane = lane};
+    const bool is_listed_size = machine->scan && submission->op.kind == CLIENT_STAT; /* like those on a page */
     const struct ticket how = {.outcome = take_outcome,
                                .arg = slot,
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
-                               .is_as_stored = machine->transact || machine->object};
+                               .is_as_stored = machine->transact || machine->object || is_listed_size};
     submission->op.access.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
     admission_combine(call, &submission->op);
     submission->error = ticket_try_register(call->client, submission->op, how, &submission->id, &submission->detail);

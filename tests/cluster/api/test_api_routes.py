@@ -341,6 +341,11 @@ class Http(WithGateway):
         must(harness.run([harness.program("areg-reconfig"), "keygen", "--values", values]))
         sealing = self.enterContext(Gateway(shared_users(), variables={"AREG_SECURITY_VALUES": str(values)}))
         sealing.post("kv/sealed/a", b"plain text").expect()
+        must(shared_users().cluster.reconfig("pool", "create", "coded", "--transactional", "--code", "ec:2+1",
+                                             "--shards", 1))
+        for size in range(100, 120):  # A listing must ask for the size of a write that is not settled yet.
+            sealing.post(f"kv/{size}", bytes(size), pool="coded").expect()
+            self.assertEqual(sealing.get("keys", prefix=size, pool="coded").json()["entries"][0]["bytes"], size)
         self.assertEqual(sealing.get("kv/sealed/a").body, b"plain text")
         self.assertNotIn(b"plain text", self.api.get("kv/sealed/a").expect().body)
         sealing.post("kv/sealed/large", bytes(16 * MIB)).expect("too_big")
