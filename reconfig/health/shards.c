@@ -316,6 +316,7 @@ static struct status_number without_handoffs(const struct host_asked *host, stru
 struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
 {
     struct shard_share least = {-1, -1, -1, -1, -1};
+    double key_count = -1; /* of its pool alone; the slots of emptier pools lower the other figures */
     const enum gaps gaps_max = gaps_of_shard(shard, hosts, host_count);
     for (unsigned i = 0; i < shard->current.member_count && shard->has_current; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->current.members[i].id);
@@ -324,13 +325,17 @@ struct shard_share shard_share(const struct shard *shard, const struct host_aske
             continue;
         const unsigned count = host->membership_count - host->map_count;
         lower_share(&least.register_count, host->status.register_count, count);
+        const struct reported_usage usage = status_usage_in(&host->status, shard->pool->shard_first);
+        if (usage.slot_count > 0)
+            lower_share(&key_count, (struct status_number){.is_known = true, .value = usage.key_count},
+                        (unsigned)usage.slot_count);
         lower_share(&least.tombstone_count, host->status.tombstone_count, count);
         lower_share(&least.entry_count, host->status.entry_count, count);
         lower_share(&least.fragment_bytes, without_handoffs(host, host->status.fragment_bytes), count);
         lower_share(&least.used_bytes, without_handoffs(host, host->status.used_bytes), count);
     }
     return (struct shard_share){
-        .register_count = zero_if_unknown(least.register_count),
+        .register_count = zero_if_unknown(least.register_count > key_count ? least.register_count : key_count),
         .tombstone_count = zero_if_unknown(least.tombstone_count),
         .entry_count = zero_if_unknown(least.entry_count),
         .fragment_bytes = zero_if_unknown(least.fragment_bytes),

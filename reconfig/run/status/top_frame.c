@@ -14,14 +14,19 @@ enum { ASKED_SHARD_COUNT_MAX = 16 };
 
 /* ---------------------------------------------------------------- changes */
 
+struct moved_data {
+    double register_count;
+    double bytes;
+};
+
 static bool is_pending(const struct shard *shard)
 {
     return shard->has_current && shard->has_pending;
 }
 
 /*
- * Hosts count their registers over all pools, and count a moved one twice. So this is too high if other pools are
- * large, and then the progress seems lower than it is.
+ * For a pool that was not counted yet. Hosts count their registers over all pools, and count a moved one twice. So this
+ * is too high if other pools are large, and then the progress seems lower than it is.
  */
 static double estimate_registers(const struct cluster_view *view, const struct top_change *change)
 {
@@ -41,14 +46,31 @@ static double estimate_registers(const struct cluster_view *view, const struct t
     return (double)u64_max(least, 1);
 }
 
-static enum areg_error ask_progress(const struct admin *admin, const struct cluster_view *view, const struct pool *pool,
-                                    struct top_change *change)
+/*
+ * The moved part of a pending shard, from the means of those that have told. Deleted keys and the pieces of objects
+ * move without being counted as keys, so the bytes limit it, too.
+ */
+static double estimate_moved(const struct cluster_view *view, const struct usage *usage,
+                             const struct top_change *change, struct moved_data moved)
 {
+    const double register_count = moved.register_count * change->shard_count;
+    if (usage->key_count < 1)
+        return register_count / estimate_registers(view, change);
+    const double by_keys = register_count / usage->key_count;
+    const double by_bytes = usage->value_bytes >= 1 ? moved.bytes * change->shard_count / usage->value_bytes : by_keys;
+    return by_keys < by_bytes ? by_keys : by_bytes;
+}
+
+static enum areg_error ask_progress(const struct admin *admin, const struct cluster_view *view,
+                                    const struct pool_summary *summary, struct top_change *change)
+{
+    const struct pool *pool = &summary->pool;
     const unsigned stride = (change->pending_count + ASKED_SHARD_COUNT_MAX - 1) / ASKED_SHARD_COUNT_MAX;
     const struct shard *shards = shards_find(&view->shards, pool->shard_first);
     unsigned told_count = 0;
     double slice_count = 0;
     double register_count = 0;
+    double bytes = 0;
     for (unsigned i = 0, seen_count = 0; i < pool->shard_count; i++) {
         struct workers workers;
         if (!is_pending(&shards[i]) || seen_count++ % stride != 0)
@@ -61,6 +83,7 @@ static enum areg_error ask_progress(const struct admin *admin, const struct clus
         told_count++;
         slice_count += voters_count((struct voters){workers.sum.parts_moved});
         register_count += (double)workers.sum.register_count;
+        bytes += (double)workers.sum.bytes;
         for (unsigned j = 0; j < workers.count; j++)
             change->bytes_per_s = u64_max(change->bytes_per_s, workers.hosts[j].transfer.bytes_per_s);
     }
@@ -71,7 +94,8 @@ static enum areg_error ask_progress(const struct admin *admin, const struct clus
     change->register_count = scaled_count < (double)INT64_MAX ? (uint64_t)scaled_count : INT64_MAX;
     /* A worker finishes its slices all at once, so until then only the registers show progress. */
     const double by_slices = slice_count / told_count / TRANSFER_PART_COUNT;
-    const double by_registers = register_count / told_count * pool->shard_count / estimate_registers(view, change);
+    const double by_registers = estimate_moved(view, &summary->usage, change,
+                                               (struct moved_data){register_count / told_count, bytes / told_count});
     const double most = by_slices > by_registers ? by_slices : by_registers;
     change->share =
         (change->done_count + change->pending_count * (most < SHARE_MAX ? most : SHARE_MAX)) / pool->shard_count;
@@ -117,7 +141,7 @@ static enum areg_error take_pools(const struct admin *admin, const struct cluste
         if (shown->is_selected)
             find_change(shards_founded_map(&view->shards), shards, pool, &frame->summary.pools[i], &shown->change);
         if (shown->change.pending_count > 0 && role != ROLE_READ && role != ROLE_WRITE)
-            error = ask_progress(admin, view, pool, &shown->change);
+            error = ask_progress(admin, view, &frame->summary.pools[i], &shown->change);
     }
     return error;
 }
