@@ -343,6 +343,11 @@ static void judge(const struct exchange *exchange, struct judgement *judgement)
     if (judgement->verdict == VERDICT_WAIT || judgement->verdict == VERDICT_UNKNOWN) {
         judgement->outcome = OUTCOME_UNAVAILABLE;
         why_fail(judgement->why, AREG_EUNAVAIL, USERS_UNKNOWN_TEXT);
+    } else if (key && !judgement->account) {
+        judgement->outcome = OUTCOME_UNAUTHORIZED;
+        why_fail(judgement->why, AREG_EACCES,
+                 "the gateway's file of users also has a user %s, which hides this one; use another name",
+                 key->account->name);
     } else if (!judgement->account) {
         judgement->outcome = OUTCOME_UNAUTHORIZED;
         why_fail(judgement->why, AREG_EACCES, "the token is unknown or revoked; an admin can make a new one");

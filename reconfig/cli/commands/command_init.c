@@ -84,7 +84,8 @@ static void print_api_steps(const struct setup *setup, const char *dir)
         setup_print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_VARIABLES);
         putchar('\n');
     }
-    puts("\nFor a service, copy the gateway's files to /etc/areg/ on any machine, and enable the unit areg-gateway "
+    printf("\nThe console is then at %s; log in with $AREG_TOKEN.\n", setup->api.endpoint);
+    puts("For a service, copy the gateway's files to /etc/areg/ on any machine, and enable the unit areg-gateway "
          "there.\n"
          "To serve other machines, it needs a certificate: see areg-gateway serve --help.");
 }

@@ -433,7 +433,7 @@ class Buckets(unittest.TestCase):
         s3["boss"].delete("makers/key").expect(204)
         s3["boss"].delete("makers").expect(204)
 
-        gateway.get("me", token=own["twin"]["token"]).expect("unauthorized")
+        self.assertIn("file of users", gateway.get("me", token=own["twin"]["token"]).json("unauthorized")["message"])
         gateway.get("me", token=file["alice"]["secret_key"]).expect("unauthorized")
         for route in "add/alice", "set/alice", "rotate/alice", "delete/alice":
             self.assertIn(gateway.post(f"user/{route}").status, range(400, 500), route)
