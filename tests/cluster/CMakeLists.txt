@@ -1,5 +1,5 @@
-# Tests with real processes, in python3 with its standard library alone. Each folder has a subject, and the modules
-# beside this file serve all of them.
+# Tests with real processes, in python3 with its standard library alone; only those of the console also use selenium.
+# Each folder has a subject, and the modules beside this file serve all of them.
 
 # cluster_script(TEST FILE TIER [BUILD preset] [CASE names] [OPTION of areg_test()...]): test_FILE.py, in any folder.
 function(cluster_script test file tier)

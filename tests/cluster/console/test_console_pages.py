@@ -1,8 +1,9 @@
-"""The pages of buckets and keys in Chromium, and what makes the console pleasant: links, keys, phones and themes."""
+"""The pages of buckets, keys and users in Chromium; links, the keyboard, a phone's width, and themes."""
 
 import consoles
 import harness
 from console_harness import ENTER, ESCAPE, TAB
+from harness import must
 
 HOUR_MS = 3_600_000
 
@@ -87,6 +88,22 @@ class Keys(consoles.BrowserTest):
         self.confirm("Delete key", "raced")
         self.site.gateway.get("kv/raced").expect("not_found")
 
+    def test_a_key_of_a_plain_pool_is_created_edited_and_deleted_without_conditions(self):
+        must(self.site.cluster.reconfig("pool", "create", "plain", "--plain", "--shards", 1, "--code", "repl:3"))
+        self.log_in("keys?pool=plain")
+        self.page.click("Create key")
+        self.page.fill("Key", "note")
+        self.page.fill("Value", "first")
+        self.confirm("Create")
+        self.page.find("heading", "note")
+        self.page.find("field", "Value").send_keys(" edited")
+        self.page.click("Save")
+        self.page.await_text("12 B")
+        self.assertEqual(self.site.gateway.get("kv/note", pool="plain").body, b"first edited")
+        self.page.click("Delete")
+        self.confirm("Delete key", "note", "plain")
+        self.site.gateway.get("kv/note", pool="plain").expect("not_found")
+
     def test_a_queue_shows_its_jobs_and_a_dead_one_can_be_retried(self):
         api = self.site.gateway
         api.post("queue/push/mail", b"poison").expect()
@@ -116,6 +133,25 @@ class Keys(consoles.BrowserTest):
     def await_keys(self, keys):
         script = "return [...document.querySelectorAll('tbody a')].map((link) => link.textContent)"
         self.page.wait(lambda: self.page.run(script) == keys, f"the keys from {keys[0]} to {keys[-1]} are listed")
+
+
+class Users(consoles.BrowserTest):
+    def test_an_edit_of_rights_keeps_the_others_and_never_undoes_a_change_that_the_admin_has_not_seen(self):
+        token = self.site.add_user("edited", rights=[{"access": "write", "prefix_base64": "/wA="}])["token"]
+        before = self.site.gateway.get("me", token=token).json()
+        self.log_in("users")
+        self.page.click("Edit rights", row="edited")
+        self.page.fill("Read", "photos")
+        self.confirm("Save", "edited")
+        self.page.await_text("read buckets photos")
+        self.assertIn(before | {"read": "photos"}, self.site.gateway.get("users").json()["users"])
+
+        self.page.click("Edit rights", row="edited")
+        self.page.fill("Read", "photos,logs")
+        self.site.gateway.post("user/set/edited", {}).expect()
+        self.page.click("Save")
+        self.await_alert("changed")
+        self.assertIn(before | {"rights": []}, self.site.gateway.get("users").json()["users"])
 
 
 class Comfort(consoles.BrowserTest):

@@ -124,6 +124,19 @@ class Reports(unittest.TestCase):
         self.assertEqual(states(report), {"s1": "down", "s2": "up", "s3": "up"})
         self.cluster.resume("s1")
 
+    def test_the_first_report_comes_although_the_gateways_only_seed_is_dead(self):
+        for secure in False, True:  # With keys, the seeds are in a settings file.
+            with self.subTest(secure=secure):
+                self.start(secure=secure)
+                users = copy.copy(self.site.users)
+                users.cluster = copy.copy(self.cluster)
+                users.cluster.seeds = self.cluster.where("s1")
+                gateway = self.enterContext(Gateway(users))
+                gateway.get("me").expect()
+                self.cluster.kill("s1")
+                self.assertEqual(states(gateway.get("cluster", wait="30s").json()),
+                                 {"s1": "down", "s2": "up", "s3": "up"})
+
     def test_a_gateway_with_a_writers_key_reports_a_secure_cluster_and_its_change(self):
         self.start(secure=True)
         limited = copy.copy(self.site.users)

@@ -100,6 +100,7 @@ class Files(RouteTest):
     def test_no_other_file_is_served_and_none_can_be_written(self):
         for name in "", "nothing.js", "eslint.config.js", "tsconfig.json", "../CMakeLists.txt", "%2e%2e/main.c", "%00":
             self.assertIn(fetch(self.gateway, f"/console/{name}").status, (400, 401, 404), name)
+        fetch(self.gateway, "/console").expect("not_found")
         for method in "POST", "PUT", "DELETE":
             self.assertIn(fetch(self.gateway, "/", method).status, (400, 401, 404, 405), method)
 
