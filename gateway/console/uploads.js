@@ -67,7 +67,8 @@ async function put(upload, signal) {
   signal.throwIfAborted();
   upload.hasBegunPut = true;
   await s3("PUT", { bucket, key }, {
-    headers: mayReplace ? {} : { "If-None-Match": "*" },
+    // A browser gives a conditional request its own Cache-Control unless it has one, and S3 would store that.
+    headers: mayReplace ? {} : { "If-None-Match": "*", "Cache-Control": "" },
     body: file,
     signal,
     silenceMs: SILENCE_MS,
