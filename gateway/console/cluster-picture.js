@@ -2,6 +2,7 @@
 
 /** @import { Host, Report } from "./types.js" */
 /** @import { View } from "./cluster.js" */
+import { compare, fillOf, groupBy, isFull, isNearlyFull, problemOf, stateOf } from "./cluster-hosts.js";
 import { el } from "./dom.js";
 import { count, latency, percent, plural, size } from "./format.js";
 import { button, facts } from "./widgets.js";
@@ -11,28 +12,19 @@ const LISTED_MAX = 12;
 const LOOKS = {
   up: { sign: "", text: "up" },
   notable: { sign: "!", text: "up, with a problem" },
+  full: { sign: "!", text: "up, but full" },
   down: { sign: "×", text: "not serving" },
   gains: { sign: "+", text: "up, gaining slots" },
   loses: { sign: "−", text: "up, losing slots" },
   unknown: { sign: "?", text: "unknown" },
 };
-const { compare } = new Intl.Collator("en", { numeric: true });
-
-/**
- * @param {Host[]} hosts
- * @param {"rack" | "machine" | "text"} field
- */
-function groupBy(hosts, field) {
-  /** @type {Map<string, Host[]>} */
-  const groups = new Map();
-  for (const host of hosts) groups.set(host[field], [...(groups.get(host[field]) ?? []), host]);
-  return [...groups].sort(([a], [b]) => compare(a, b));
-}
 
 /** @param {Host} host */
-function fillOf({ used_bytes: used, free_bytes: free }) {
-  return used === null || free === null ? null : used / Math.max(used + free, 1);
-}
+export const fillBar = (host) =>
+  el(`span.bar.${isFull(host) ? "bad" : isNearlyFull(host) ? "warn" : "roomy"}`, { "--fill": shownFill(host) });
+
+/** @param {Host} host */
+const shownFill = (host) => percent(isFull(host) ? 1 : (fillOf(host) ?? 0));
 
 /**
  * @param {Host} host
@@ -42,6 +34,7 @@ function fillOf({ used_bytes: used, free_bytes: free }) {
 function lookOf(host, { report, isCurrent }) {
   if (!isCurrent) return "unknown";
   if (host.state !== "up") return "down";
+  if (isFull(host)) return "full";
   if (host.notable) return "notable";
   const gain = (host.wanted_slots ?? host.slots) - host.slots;
   const changes = report.changes.filter((change) => change.shards === 1);
@@ -58,9 +51,9 @@ function disk(host, view, tabStop) {
   const { isCurrent, choice, choose } = view;
   const look = lookOf(host, view);
   const fill = fillOf(host);
-  const fillText = fill === null ? "" : `${percent(fill)} full`;
+  const fillText = fill === null ? "" : `${percent(fill)} used`;
   const amount = fill === null ? "" : `${size(host.used_bytes)} · ${percent(fill)}`;
-  const label = `${host.id}: ${isCurrent ? [host.text, fillText].filter(Boolean).join(", ") : "unknown"}`;
+  const label = `${host.id}: ${isCurrent ? [stateOf(host), fillText].filter(Boolean).join(", ") : "unknown"}`;
   const show = () => choice.host !== host.id && choose({ host: host.id });
   const attributes = {
     "data-key": host.id,
@@ -69,7 +62,7 @@ function disk(host, view, tabStop) {
     "data-marked": choice.pool && String(Object.hasOwn(host.pools, choice.pool)),
     "aria-label": label,
     "aria-current": choice.host === host.id && "true",
-    "--fill": percent(fill ?? 0),
+    "--fill": shownFill(host),
     title: label,
     tabindex: host === tabStop ? 0 : -1,
     onclick: show,
@@ -78,8 +71,8 @@ function disk(host, view, tabStop) {
   return el(`button.disk.${look}`, attributes,
     el("b", {}, host.id),
     el("span.sign", {}, LOOKS[look].sign),
-    el("small", {}, !isCurrent ? "unknown" : look === "down" ? host.state : amount),
-    el("span.bar"));
+    el("small", {}, !isCurrent ? "unknown" : look === "down" ? host.state : host.notable ? problemOf(host) : amount),
+    fillBar(host));
 }
 
 /** @param {KeyboardEvent} event */
@@ -108,9 +101,9 @@ function racks(view, chosen) {
   const rack = (/** @type {[string, Host[]]} */ [name, members]) =>
     el(name ? "div.rack" : "div.unracked", { "data-key": name },
       name && el("h3", {}, `Rack ${name}`),
-      el("div.machines", {}, groupBy(members, "machine").map(machine)));
+      el("div.machines", {}, groupBy(members, (host) => host.machine).map(machine)));
   return el(hosts.length > LARGE_DISKS_MAX ? "div.racks.dense" : "div.racks", { onkeydown: moveFocus },
-    groupBy(hosts, "rack").map(rack));
+    groupBy(hosts, (host) => host.rack).map(rack));
 }
 
 /**
@@ -126,7 +119,7 @@ function details(host, { isCurrent, choose }) {
       class: "quiet",
     })),
     facts([
-      ["State", isCurrent ? host.text : "unknown"],
+      ["State", isCurrent ? stateOf(host) : "unknown"],
       ["Address", host.address],
       ["Place", [host.rack && `rack ${host.rack}`, host.machine].filter(Boolean).join(", ")],
       ["Space", host.used_bytes !== null && `${size(host.used_bytes)} used, ${size(host.free_bytes)} free`],
@@ -144,7 +137,7 @@ function details(host, { isCurrent, choose }) {
  */
 function problems({ report, isCurrent, choose }) {
   const hosts = isCurrent ? report.hosts.filter((host) => host.notable || host.state !== "up") : [];
-  return groupBy(hosts, "text").slice(0, LISTED_MAX).map(([text, members]) => el("div.problem", { "data-key": text },
+  return groupBy(hosts, stateOf).slice(0, LISTED_MAX).map(([text, members]) => el("div.problem", { "data-key": text },
     el("h3", {}, text),
     members.slice(0, LISTED_MAX).map(({ id }) => button(id, () => choose({ host: id }), { class: "quiet" })),
     members.length > LISTED_MAX && el("small", {}, `and ${count(members.length - LISTED_MAX)} more`)));
@@ -160,7 +153,7 @@ function overview(view) {
   return el("aside.details", { "data-key": "overview", "aria-label": "Legend" },
     el("div.legend", {}, legend),
     problems(view),
-    el("p.hint", {}, "Each disk shows how full it is. Choose one for its details; the arrow keys move on."));
+    el("p.hint", {}, "Each host is one disk, and shows how full it is. Choose one for its details."));
 }
 
 /** @param {Report} report */

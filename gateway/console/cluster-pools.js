@@ -2,7 +2,7 @@
 
 /** @import { Change, Pool, Report } from "./types.js" */
 /** @import { View } from "./cluster.js" */
-import { isChanging, linesOf, paragraphs, toneOf } from "./cluster-text.js";
+import { isChanging, linesOf, paragraphs, shardsLeft, toneOf } from "./cluster-text.js";
 import { el } from "./dom.js";
 import { percent, plural, sentence, size, some } from "./format.js";
 import { badge, button } from "./widgets.js";
@@ -37,17 +37,23 @@ function drawCode(code) {
 }
 
 /**
- * The end of status's line, which also speaks of machines and racks. Its further lines are folded.
+ * The tolerance in status's line, which also speaks of machines and racks. Its further lines are folded.
  * @param {Pool} pool
  * @param {Report} report
  */
 function verdict(pool, report) {
   const [line = "", ...more] = linesOf(report.text.pools[pool.name]);
-  const end = / on \d+ hosts?[,;:] (.+)/.exec(line)?.[1] ?? (pool.read_tolerance < 0 ? "has no quorum" : line);
+  const [, tolerance] = /, (tolerates [^;]+)/.exec(line) ?? [];
+  const stopped = Number(/ shards: (\d+)$/.exec(line)?.[1] ?? pool.shards);
+  const where = stopped < pool.shards ? ` in ${stopped} of ${pool.shards} shards` : "";
+  const words = tolerance?.replace("the loss of 0 more", "no further loss of a host")
+    .replace(/loss of (\d+) more/, (_, number) => `loss of ${plural(Number(number), "more host")}`);
+  const obstacle = pool.read_tolerance < 0 ? "has no quorum"
+    : line.includes(": full,") ? "has no room for writes"
+    : "cannot write every value";
   const details = more.filter((each) => !/^ +(holds:|garbage: 0 B; open uploads: 0$)/.test(each));
   return [
-    el("p", {}, sentence(end.replace(/(loss of (\d+) more)(?=[,;]|$)/, (_, words, number) =>
-      `${words} ${number === "1" ? "host" : "hosts"}`))),
+    el("p", {}, sentence(words ?? obstacle + where)),
     details.length > 0 && el("details", {}, el("summary", {}, "Details"), paragraphs(details.join("\n"))),
   ];
 }
@@ -55,8 +61,9 @@ function verdict(pool, report) {
 /** @param {Pool} pool */
 function content({ usage, objects }) {
   if (!usage) return el("small", {}, "not counted yet");
+  if (!usage.fragment_bytes && !usage.keys) return el("p", {}, "empty");
   return [
-    el("p", {}, size(usage.value_bytes), !objects && ` in ${plural(usage.keys, "key")}`),
+    el("p", {}, `about ${size(usage.value_bytes)}`, !objects && ` in ${plural(usage.keys, "key")}`),
     el("small", {}, `${size(usage.fragment_bytes)} on disks`),
   ];
 }
@@ -71,6 +78,7 @@ function poolRow(pool, { report, isCurrent, choice, choose }) {
   const holders = report.hosts.filter((host) => Object.hasOwn(host.pools, pool.name)).map((host) => host.id);
   const kind = pool.objects ? "objects" : pool.transactional ? "transactional" : "plain";
   const isMarked = choice.pool === pool.name;
+  const mark = () => choose({ pool: isMarked ? undefined : pool.name });
   const attributes = {
     "data-key": pool.name,
     "data-pool": pool.name,
@@ -86,11 +94,10 @@ function poolRow(pool, { report, isCurrent, choice, choose }) {
     el("div", {}, isCurrent && verdict(pool, report)),
     el("div", {}, content(pool)),
     el("div", {},
-      button(`Mark its ${plural(holders.length, "disk")}`, () => choose({ pool: isMarked ? undefined : pool.name }), {
-        class: "quiet",
-        "aria-pressed": String(isMarked),
-      }),
-      el("small", {}, holders.length === report.hosts.length ? "all disks" : some(holders, 6))));
+      holders.length === report.hosts.length ? el("small", {}, "on all disks") : [
+        button(`Mark its ${plural(holders.length, "disk")}`, mark, { class: "quiet", "aria-pressed": `${isMarked}` }),
+        el("small", {}, some(holders, 6)),
+      ]));
 }
 
 /** @param {View} view */
@@ -110,21 +117,24 @@ function changeRow({ pool, state, from, to, added, removed, shards, done_shards,
     shards === 1 && removed.length > 0 && `removes ${some(removed)}`,
   ];
   const title = pool === ".map" ? "The cluster's map" : `Pool ${pool}`;
-  const value = progress ?? (state === "moving" && !done_shards ? undefined : done_shards / shards);
   return el("div.change", { "data-key": pool, "data-change": pool },
     el("header", {}, el("h3", {}, title), badge(state, state === "moving" ? "plain" : "warn")),
     el("div.codes", {}, drawCode(from), from !== to && [el("span", { "aria-label": "to" }, "→"), drawCode(to)]),
     el("div", {},
-      el("progress", { value, "aria-label": `${title}: progress` }),
       el("p", {}, amounts.filter(Boolean).join(" · ")),
       state !== "moving" && paragraphs(text)));
 }
 
-/** @param {Report} report */
-export function changes(report) {
+/**
+ * @param {Report} report
+ * @param {number} shardTotal
+ */
+export function changes(report, shardTotal) {
+  const left = shardsLeft(report);
   const rebalancing = paragraphs(report.text.rebalancing);
   return isChanging(report) && el("section.card.changes", { "data-key": "changes" },
-    el("h2", {}, "Changes under way"),
+    el("header", {}, el("h2", {}, "Changes under way"), el("strong", {}, `${plural(left, "shard")} left`)),
+    el("progress", { value: shardTotal - left, max: shardTotal, "aria-label": "Progress since this page was opened" }),
     report.changes.map(changeRow),
     rebalancing.length > 0 && el("div.hint", {}, rebalancing));
 }

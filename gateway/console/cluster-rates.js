@@ -1,8 +1,10 @@
 // The space, and the rates and latencies since the page was opened.
 
 /** @import { Figure, Host, Report } from "./types.js" */
+import { fillOf, isFull, isNearlyFull } from "./cluster-hosts.js";
+import { fillBar } from "./cluster-picture.js";
 import { el, svg } from "./dom.js";
-import { count, latency, percent, size } from "./format.js";
+import { count, latency, percent, period, size } from "./format.js";
 
 const SPAN_MS = 120_000;
 const GAP_MS = 6000;
@@ -29,8 +31,8 @@ const traffic = (/** @type {number | null} */ bytes) => size(bytes) + (bytes ===
 
 // A line is scaled to at least `scaleMin`, so the noise of an idle cluster stays flat.
 const RATES = [
-  { title: "Reads/s", hint: "all hosts", read: across(sum, "gets_per_s"), show: count, scaleMin: 100 },
-  { title: "Writes/s", hint: "all hosts", read: across(sum, "puts_per_s"), show: count, scaleMin: 100 },
+  { title: "Reads/s", hint: "at the hosts", read: across(sum, "gets_per_s"), show: count, scaleMin: 100 },
+  { title: "Writes/s", hint: "at the hosts", read: across(sum, "puts_per_s"), show: count, scaleMin: 100 },
   {
     title: "Network",
     hint: "in + out",
@@ -52,6 +54,18 @@ export function withSample(samples, report, timeMs) {
   return [...samples.filter((sample) => sample.timeMs >= timeMs - SPAN_MS), { timeMs, values }];
 }
 
+/** @param {Sample[]} samples */
+const spanOf = (samples) => Math.max((samples.at(-1)?.timeMs ?? 0) - (samples[0]?.timeMs ?? 0), SPAN_MS / 6);
+
+/**
+ * @param {Sample[]} samples
+ * @param {number} index
+ */
+function peakOf(samples, index) {
+  const values = samples.flatMap((sample) => sample.values[index] ?? []);
+  return values.length ? worst(values) : null;
+}
+
 /**
  * The line has a gap wherever reports are missing.
  * @param {Sample[]} samples
@@ -59,9 +73,9 @@ export function withSample(samples, report, timeMs) {
  * @param {number} scaleMin
  */
 function sparkline(samples, index, scaleMin) {
-  const top = HEADROOM * Math.max(scaleMin, ...samples.map((sample) => sample.values[index] ?? 0));
+  const top = HEADROOM * Math.max(scaleMin, peakOf(samples, index) ?? 0);
   const endMs = samples.at(-1)?.timeMs ?? 0;
-  const spanMs = Math.max(endMs - (samples[0]?.timeMs ?? 0), SPAN_MS / 6);
+  const spanMs = spanOf(samples);
   let lastMs = 0;
   const steps = samples.map(({ timeMs, values }) => {
     const value = values[index];
@@ -76,22 +90,35 @@ function sparkline(samples, index, scaleMin) {
 }
 
 /**
+ * The fullest disk stops writes first, however empty the others are.
+ * @param {Report} report
+ * @param {boolean} isCurrent
+ */
+function space({ capacity, hosts }, isCurrent) {
+  const rank = (/** @type {Host} */ host) => Number(isFull(host)) + (fillOf(host) ?? 0);
+  const [host] = hosts.filter((each) => isCurrent && fillOf(each) !== null).sort((a, b) => rank(b) - rank(a));
+  const { used_bytes: used, free_bytes: free } = capacity;
+  return el("div", {},
+    el("h3", {}, "Fullest disk ", el("small", {}, host?.id)),
+    el("strong", {}, !host ? size(null) : isFull(host) ? "full" : percent(fillOf(host) ?? 0)),
+    host && [isNearlyFull(host) && " nearly full", fillBar(host)],
+    host && el("small", {}, `all: ${size(used)} of ${size(used + free)}`));
+}
+
+/**
  * @param {Report} report
  * @param {Sample[]} samples
  * @param {boolean} isCurrent
  */
-export function rates({ capacity }, samples, isCurrent) {
+export function rates(report, samples, isCurrent) {
   const latest = isCurrent ? samples.at(-1)?.values : undefined;
-  const space = el("div", {},
-    el("h3", {}, "Used ", el("small", {}, `of ${size(capacity.used_bytes + capacity.free_bytes)}`)),
-    el("strong", {}, size(isCurrent ? capacity.used_bytes : null)),
-    el("span.bar", { "--fill": percent(capacity.fullness) }),
-    el("small", {}, `fullest disk: ${percent(capacity.fullness)}`));
-  const about = "Requests that the hosts serve. One operation of a client makes several.";
   return el("section.card.rates", { "data-key": "rates", "aria-label": "Space, rates and latency" },
-    space,
-    RATES.map(({ title, hint, show, scaleMin }, index) => el("div", { title: about },
+    space(report, isCurrent),
+    RATES.map(({ title, hint, show, scaleMin }, index) => el("div", {},
       el("h3", {}, `${title} `, el("small", {}, hint)),
       el("strong", {}, show(latest?.[index] ?? null)),
-      sparkline(samples, index, scaleMin))));
+      sparkline(samples, index, scaleMin),
+      el("small", {}, `peak ${show(peakOf(samples, index))}`))),
+    el("p.hint", {}, `The lines show the last ${period(spanOf(samples))}. They count requests at the hosts: several ` +
+      "for each operation of a client, and background work."));
 }

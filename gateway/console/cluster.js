@@ -4,10 +4,11 @@
 /** @import { Feed } from "./cluster-feed.js" */
 /** @import { Sample } from "./cluster-rates.js" */
 import { followCluster } from "./cluster-feed.js";
+import { absentees, hostsInWords } from "./cluster-hosts.js";
 import { picture } from "./cluster-picture.js";
 import { changes, pools, toleranceOf } from "./cluster-pools.js";
 import { rates, withSample } from "./cluster-rates.js";
-import { hasWeakMap, nextStep, notes, toneOf, warnings } from "./cluster-text.js";
+import { hasWeakMap, isChanging, nextStep, notes, shardsLeft, toneOf, warnings } from "./cluster-text.js";
 import { el, patch } from "./dom.js";
 import { clock, plural, some } from "./format.js";
 import { link, rewrite, setTitle } from "./routes.js";
@@ -20,17 +21,6 @@ import { link, rewrite, setTitle } from "./routes.js";
 /** @type {Record<string, string>} */
 const SIGNS = { healthy: "✓", degraded: "!", at_risk: "!", unavailable: "×", unknown: "?" };
 
-/** @param {Report} report */
-const absentHosts = (report) => report.hosts.filter((host) => host.state !== "up").map((host) => host.id);
-
-/** @param {Report} report */
-function hostsInWords(report) {
-  const absent = absentHosts(report);
-  const total = report.hosts.length;
-  if (absent.length) return `${total - absent.length} of ${plural(total, "host")} up; not serving: ${some(absent)}.`;
-  return total === 1 ? "Its host is up." : `All ${total} hosts are up.`;
-}
-
 /**
  * The cause of a bad verdict may also be the map, lost values or full disks. So this reassures only if all agree.
  * @param {Report} report
@@ -38,23 +28,33 @@ function hostsInWords(report) {
 function poolsInWords({ pools, health, text }) {
   const worst = pools.filter((pool) => pool.health === health).map((pool) => pool.name);
   const tolerance = Math.min(...pools.map(toleranceOf));
-  if (!worst.length) return pools.length ? "The cause is not in a pool; see below." : "";
-  if (health === "unavailable" || health === "at_risk") return `Affected pools: ${some(worst, 4)}.`;
+  const serves = health === "at_risk" ? `It still serves${tolerance < 0 ? " reads" : ""}. ` : "";
+  if (!worst.length) return pools.length ? `${serves}The cause is not in a pool; see below.` : "";
+  if (health === "unavailable" || health === "at_risk") return `${serves}Affected pools: ${some(worst, 4)}.`;
   if (tolerance < 1 || hasWeakMap(text)) return "";
   return `Every pool tolerates the loss of ${plural(tolerance, "more host")}.`;
+}
+
+/** @param {Report} report */
+function changeInWords(report) {
+  const { changes, rebalancing } = report;
+  const isHalted = changes.length
+    ? changes.every((change) => ["paused", "blocked", "stuck"].includes(change.state))
+    : rebalancing?.paused || rebalancing?.held === rebalancing?.waiting;
+  return isChanging(report) && (isHalted ? "A change cannot go on; see below." : "A change is under way.");
 }
 
 /** @param {Feed} feed */
 function verdictOf({ report, isCurrent, trouble, receivedMs }) {
   if (report && isCurrent) {
-    const text = `${hostsInWords(report)} ${poolsInWords(report)}`;
+    const text = [hostsInWords(report.hosts), poolsInWords(report), changeInWords(report)].filter(Boolean).join(" ");
     return { health: report.health, title: `The cluster is ${report.text.health.trim()}`, text };
   }
-  const absent = report ? absentHosts(report) : [];
+  const absent = report && absentees(report.hosts);
   const text = [
     trouble && `${trouble} This page keeps trying.`,
     report && `The layout below is from ${clock(receivedMs)}.`,
-    absent.length > 0 && `Not serving then: ${some(absent)}.`,
+    absent && `Not serving then: ${absent}.`,
   ];
   const title = trouble ? "The state of the cluster is unknown" : "Checking the cluster…";
   return { health: "unknown", title, text: text.filter(Boolean).join(" ") };
@@ -67,7 +67,7 @@ function banner(feed) {
   return el(`section.health.${toneOf(health)}`, { "data-key": "health", "data-health": health, id: "health" },
     el("span.sign", { "aria-hidden": "true" }, SIGNS[health]),
     el("div", { role: "status" }, el("h1", { tabindex: -1 }, title), el("p", {}, text)),
-    feed.report && el("small", {}, feed.report.cluster));
+    feed.report && el("small", {}, "Cluster ", el("strong", {}, feed.report.cluster)));
 }
 
 /** @param {Visit} visit */
@@ -79,6 +79,8 @@ export function clusterPage({ query, signal }) {
   let samples = [];
   /** @type {Feed} */
   let feed;
+  /** The most shards that the present change has had left. */
+  let shardTotal = 0;
 
   /** @param {Choice} change */
   function choose(change) {
@@ -93,7 +95,7 @@ export function clusterPage({ query, signal }) {
     const view = report && { report, isCurrent, choice, choose };
     page.classList.toggle("stale", !isCurrent);
     patch(page, banner(feed), view && [
-      isCurrent && [nextStep(report), warnings(report), changes(report)],
+      isCurrent && [nextStep(report), warnings(report), changes(report, shardTotal)],
       rates(report, samples, isCurrent),
       picture(view),
       pools(view),
@@ -103,7 +105,11 @@ export function clusterPage({ query, signal }) {
 
   followCluster(signal, (next) => {
     feed = next;
-    if (feed.report && feed.isCurrent) samples = withSample(samples, feed.report, feed.receivedMs);
+    const { report } = feed;
+    if (report && feed.isCurrent) {
+      samples = withSample(samples, report, feed.receivedMs);
+      shardTotal = isChanging(report) ? Math.max(shardTotal, shardsLeft(report)) : 0;
+    }
     draw();
   });
   return page;

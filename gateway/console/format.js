@@ -32,13 +32,31 @@ export function latency(us) {
 }
 
 /**
- * In the spelling of the API, like "1.5h".
+ * @param {number} ms
+ * @returns {[number, string]}
+ */
+function inUnit(ms) {
+  const units = { d: 86_400_000, h: 3_600_000, m: 60_000 };
+  const [unit, unitMs] = Object.entries(units).find(([, each]) => ms >= 2 * each) ?? ["s", 1000];
+  return [ms / unitMs, unit];
+}
+
+/**
+ * In the spelling of the API, like "2.5h".
  * @param {number} ms
  */
 export function duration(ms) {
-  const units = { d: 86_400_000, h: 3_600_000, m: 60_000 };
-  const [unit, unitMs] = Object.entries(units).find(([, each]) => ms >= 2 * each) ?? ["s", 1000];
-  return `${rounded(ms / unitMs)}${unit}`;
+  const [number, unit] = inUnit(ms);
+  return rounded(number) + unit;
+}
+
+/**
+ * For reading, like "58 min".
+ * @param {number} ms
+ */
+export function period(ms) {
+  const [number, unit] = inUnit(ms);
+  return `${count(number)} ${{ m: "min", d: "days" }[unit] ?? unit}`;
 }
 
 /** @param {number} ms since 1970 */

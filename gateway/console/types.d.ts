@@ -105,7 +105,9 @@ export interface Change {
 }
 
 export interface Step {
+  step: string;
   command?: string;
+  old_directories_first?: string[];
   if_gone?: Step;
   meanwhile?: Step;
 }
@@ -118,7 +120,7 @@ export interface Report {
   pools: Pool[];
   changes: Change[];
   capacity: { used_bytes: number; free_bytes: number; fullness: number };
-  rebalancing: { moving: number; waiting: number; held: number } | null;
+  rebalancing: { moving: number; waiting: number; held: number; paused: boolean } | null;
   data: { lost: number; lacking: number };
   next: Step | null;
   text: Record<"health" | "map" | "rebalancing" | "warnings" | "data" | "security" | "next", string> & {

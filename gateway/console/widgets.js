@@ -29,6 +29,13 @@ export const icon = (name) =>
 export const named = (text) => el("bdi.name", {}, text);
 
 /**
+ * A text whose flags and names of programs never break at a hyphen.
+ * @param {string} text
+ */
+export const unbroken = (text) => text.split(/(?<!\S)(--?[a-z][\w-]{0,24}|areg-\w{1,24})/).map((part, index) =>
+  index % 2 ? el("span.word", {}, part) : part);
+
+/**
  * @param {string} text
  * @param {"good" | "warn" | "bad" | "plain"} tone
  */
@@ -192,7 +199,7 @@ export function toastFailure(error) {
  */
 export function copyable(text, what) {
   const copyButton = el("button", { type: "button", "aria-label": `Copy ${what}`, onclick: copy }, "Copy");
-  return el("div.copyable", {}, el("code", {}, text), copyButton);
+  return el("div.copyable", {}, el("code", {}, unbroken(text)), copyButton);
 }
 
 /** @param {Event} event */

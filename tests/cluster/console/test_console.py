@@ -164,6 +164,7 @@ class FirstDay(ClusterTest):
         self.site.cluster.kill("s6", "s7")
         status = self.assert_agrees("at_risk")
         self.page.await_text("Bring back s6 s7")
+        self.page.click("If that is impossible")
         self.page.find("code", status["next"]["if_gone"]["command"])
 
     def change_the_code(self):
