@@ -42,9 +42,12 @@ function failureOf(reply, { isWrite }) {
     if (isWrite) return unknownOutcome(cause);
     return new Failure("no_answer", `${cause} Check that it runs, and that your network reaches it.`);
   }
-  const message = sentence(parse(reply)?.message ?? code);
+  const words = parse(reply)?.message ?? code;
+  const message = sentence(words.replace(/; GET \/v1\/me .*/, "").replace(/^ttl is/, "the time to live must be"));
   if (code === "unknown") return unknownOutcome(message);
-  const advice = /try again/i.test(message) ? "" : ADVICE[code];
+  // The gateway's own keys can be denied, too. No right of a user helps then.
+  const needsAdvice = code === "denied" ? message.startsWith("The user ") : !/try again/i.test(message);
+  const advice = needsAdvice && ADVICE[code];
   return new Failure(code, [message, isWrite && "Nothing was changed.", advice].filter(Boolean).join(" "));
 }
 

@@ -12,6 +12,7 @@ const KINDS = new Map([
   ["lck", "a lock"],
   ["log", "a part of a log"],
   ["fnc", "a fenced value"],
+  ["enc", "an encrypted value"],
   ["rpl", "the reply of a transaction"],
 ]);
 

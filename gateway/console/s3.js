@@ -50,7 +50,10 @@ async function failureOf(reply, method, url) {
   const isWrite = method !== "GET" && method !== "HEAD";
   const { code, message } = (!named.code && !isWrite && ERRORS_BY_STATUS.get(reply.status)) || named;
   if (code === "InvalidAccessKeyId") await presign("GET", {}); // It ends the session if the key was revoked.
-  if (code === "AccessDenied") return new Failure(code, "Access is denied. Ask an admin for the right to do this.");
+  if (code === "AccessDenied") {
+    const reason = message.replace(/^$|^This user has no permission[^.]*\./, "Ask an admin for the right to do this.");
+    return new Failure(code, `Access is denied. ${reason}`);
+  }
   if (code) return isWrite && reply.status === 500 ? unknownOutcome(message) : new Failure(code, message);
   const cause = `S3 at ${new URL(url).origin} did not answer${reply.status ? ` (HTTP status ${reply.status})` : ""}.`;
   if (isWrite) return unknownOutcome(cause);

@@ -4,7 +4,7 @@ import { byId, el, patch } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { failedWith, Failure, messageOf, unknownOutcome } from "./http.js";
 import { s3 } from "./s3.js";
-import { button, named, rowButton } from "./widgets.js";
+import { button, named, rowButton, unbroken } from "./widgets.js";
 
 const PUT_BYTES_MAX = 5 * 2 ** 30;
 const LOOK_FIRST_BYTES = 256 * 2 ** 10; // Sending a smaller file in vain costs less than a further request.
@@ -159,7 +159,7 @@ function row(upload) {
       el("small", {}, "exists already"),
     ],
     canRetry && rowButton("Retry", key, () => move([upload], { state: "waiting" })),
-    (state === "failed" || state === "unknown") && el("small.error", { role: "alert" }, message));
+    (state === "failed" || state === "unknown") && el("small.error", { role: "alert" }, unbroken(message ?? "")));
 }
 
 function summary() {

@@ -20,6 +20,7 @@ import {
 
 const EDITED_BYTES_MAX = 256 * 2 ** 10;
 const KEPT_BY_TEXTAREA = "\n\t";
+const ENCRYPTED = "The gateway lacks the value keys, so the console can neither show nor edit this value.";
 const TTL_HINT = "Like 30s, 15m, 12h or 7d. Empty: the key never expires.";
 
 /**
@@ -167,6 +168,7 @@ export function valuePage(address, { user, signal }) {
     return el("div.value", { "data-key": "value" },
       el("div.card", {}, description(value)),
       kind === "a queue" ? queueView(address, { isWritable, signal })
+      : kind === "an encrypted value" ? el("div.notice.warn", {}, ENCRYPTED)
       : kind ? el("p.hint", {}, `This is ${kind} in areg's own format, so the console does not edit it.`)
       : isWritable ? editor(address, value)
       : el("div.card", {}, valueInput(value.bytes, { isWritable }).node));

@@ -4,6 +4,8 @@
 import { spell, unspell } from "./bytes.js";
 import { byId, el, patch, svg } from "./dom.js";
 import { failedWith, messageOf } from "./http.js";
+import { link } from "./routes.js";
+import { session } from "./session.js";
 
 const TOAST_MS = 4000;
 const TYPING_PAUSE_MS = 250;
@@ -116,7 +118,7 @@ export function table(kind, titles, rows) {
   return el(`table.${kind}`, {},
     el("thead", {}, el("tr", {}, titles.map((title) => el("th", { scope: "col" }, title)))),
     el("tbody", {}, rows.map(({ key, cells }) =>
-      el("tr", { "data-key": key }, cells.map((cell) => el("td", {}, cell))))));
+      el("tr", { "data-key": key }, cells.map((cell, index) => el("td", { "data-title": titles[index] }, cell))))));
 }
 
 /** @param {[term: string, value: Child][]} pairs those without a value are left out */
@@ -149,7 +151,9 @@ export function pager(linkTo, position, next) {
  */
 export function problem(error, action) {
   const tone = failedWith(error, "unknown") ? "warn" : "bad";
-  return el(`div.notice.${tone}`, { role: "alert" }, el("p", {}, messageOf(error)), action);
+  const outage = failedWith(error, "unavailable", "SlowDown") && [" The cluster may have an outage",
+    session?.user.admin && ["; see the page ", el("a", { href: link("cluster") }, "Cluster")], "."];
+  return el(`div.notice.${tone}`, { role: "alert" }, el("p", {}, unbroken(messageOf(error)), outage), action);
 }
 
 /**
