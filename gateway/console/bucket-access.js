@@ -87,6 +87,13 @@ export const isPublic = (settings) => settings.publicGrants.length > 0 || statem
  * @param {string} bucket
  * @param {Settings} settings
  */
+export const hasPublicDownloads = (bucket, settings) =>
+  statementsOf(settings).some((statement) => isForEverybody(statement) && isPlainDownload(statement, bucket));
+
+/**
+ * @param {string} bucket
+ * @param {Settings} settings
+ */
 function openings(bucket, settings) {
   const { publicGrants } = settings;
   return el("ul", {},

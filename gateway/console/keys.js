@@ -11,6 +11,7 @@ import { createKey, valuePage } from "./value.js";
 import { button, empty, field, heading, loader, named, pager, prefixFilter, table } from "./widgets.js";
 
 const PAGE_ENTRIES = 100;
+const NO_POOL = "by prefix (no pool named)";
 
 /** @typedef {{ pool: string, prefix: string, after?: string }} Position */
 
@@ -25,7 +26,7 @@ function poolChooser({ user, signal }, pool) {
   /** @param {string[]} pools */
   function offer(pools) {
     patch(chooser, [...new Set([...pools, pool])].sort().map((name) =>
-      el("option", { value: name, selected: name === pool, "data-key": name }, name || "no pool (cluster file)")));
+      el("option", { value: name, selected: name === pool, "data-key": name }, name || NO_POOL)));
   }
 
   /** @param {Report} report */

@@ -1,15 +1,15 @@
 // The page of an object.
 
 /** @import { Visit } from "./types.js" */
-import { accessOf, readSettings } from "./bucket-access.js";
+import { accessOf, hasPublicDownloads, readSettings } from "./bucket-access.js";
 import { fromBytes } from "./bytes.js";
 import { el, replace } from "./dom.js";
 import { folderOf, stepsTo } from "./folder.js";
 import { date, plural, size } from "./format.js";
 import { deleteObject, downloadObject, shareObject } from "./object-actions.js";
 import { link, setTitle } from "./routes.js";
-import { s3 } from "./s3.js";
-import { breadcrumbs, button, facts, heading, loader, named } from "./widgets.js";
+import { plainUrl, s3 } from "./s3.js";
+import { breadcrumbs, button, copyable, facts, heading, loader, named } from "./widgets.js";
 
 const METADATA = /^(x-amz-meta-.*|x-amz-expiration|cache-control|expires|content-(encoding|language|disposition))$/;
 
@@ -55,13 +55,19 @@ export function objectPage(bucket, key, { user, signal }) {
   const details = loader(signal, async (loading) => {
     const [reply, settings] = await Promise.all([
       s3("HEAD", { bucket, key }, { signal: loading }),
-      user.admin ? undefined : readSettings(bucket, loading).catch(() => undefined),
+      readSettings(bucket, loading).catch(() => undefined),
     ]);
     replace(actions,
       accessOf(user, bucket, settings?.owner).mayWrite && button("Delete", remove),
       button("Share a link", () => shareObject(bucket, key)),
       button("Download", () => downloadObject(bucket, key), { class: "primary" }));
-    return description(key, reply);
+    const url = settings && hasPublicDownloads(bucket, settings) && (await plainUrl(bucket, key, loading));
+    return [
+      description(key, reply),
+      url && el("div.card", {},
+        el("h2", {}, "Public URL ", el("small", {}, "works for anybody while the bucket is public")),
+        copyable(url, "the public URL")),
+    ];
   });
 
   setTitle(bucket);

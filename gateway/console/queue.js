@@ -6,7 +6,7 @@ import { get, post } from "./api.js";
 import { fromJson } from "./bytes.js";
 import { ask } from "./dialogs.js";
 import { el } from "./dom.js";
-import { count, duration } from "./format.js";
+import { count, period } from "./format.js";
 import { badge, button, empty, loader, named, rowButton, table, toast } from "./widgets.js";
 
 const JOBS_MAX = 1000;
@@ -49,11 +49,11 @@ export function queueView(address, { isWritable, signal }) {
   /** @param {Job} job */
   function row(job) {
     const { id, state, attempt, left_ms } = job;
-    const actions = isWritable && state === "dead" && [
+    const actions = isWritable && (state === "dead" || state === "delayed") && [
       rowButton("Retry", `job ${id}`, () => retry(address, job).finally(list.reload)),
       rowButton("Drop", `job ${id}`, () => drop(address, job).finally(list.reload)),
     ];
-    const left = left_ms ? el("small", {}, ` ${duration(left_ms)} left`) : "";
+    const left = left_ms ? el("small", {}, ` ${period(left_ms)} left`) : "";
     const status = [badge(state, state === "dead" ? "bad" : "plain"), left];
     return { key: id, cells: [id, status, count(attempt), preview(job), actions] };
   }
@@ -65,9 +65,11 @@ export function queueView(address, { isWritable, signal }) {
       get("queue/jobs", { query: { ...address, limit: String(JOBS_MAX) }, signal: loading }),
       get("queue/count", { query: address, signal: loading }),
     ]);
+    const deadCount = jobs.filter((job) => job.state === "dead").length;
+    const dead = `${more ? "at least " : ""}${count(deadCount)} dead`;
     return [
       el("div.toolbar", {},
-        el("h2", {}, "Jobs ", el("small", {}, `${count(waiting)} waiting, ${count(taken)} taken or delayed`)),
+        el("h2", {}, "Jobs ", el("small", {}, `${count(waiting)} waiting, ${count(taken)} taken or delayed, ${dead}`)),
         button("Refresh", list.reload)),
       jobs.length > 0 && table("jobs", ["Job", "State", "Attempts", "Value", "Actions"], jobs.map(row)),
       more ? el("p.hint", {}, `These are the first ${count(jobs.length)} jobs.`)

@@ -106,6 +106,15 @@ export function downloadUrl(bucket, key, expires) {
   return presign("GET", { bucket, key, parameters, expires });
 }
 
+/**
+ * The URL without a signature. Only the gateway knows the address of S3.
+ * @param {string} bucket
+ * @param {string} key
+ * @param {AbortSignal} signal
+ */
+export const plainUrl = async (bucket, key, signal) =>
+  (await presign("GET", { bucket, key }, signal)).replace(/\?.*/, "");
+
 /** @param {AbortSignal} signal */
 export async function listBuckets(signal) {
   const buckets = [];

@@ -72,6 +72,33 @@ export async function createKey(pool, prefix) {
 }
 
 /**
+ * Once the form is edited, ask before a link or a reload leaves it.
+ * @param {HTMLElement} form
+ * @param {AbortSignal} signal
+ */
+function guardEdits(form, signal) {
+  /** @param {MouseEvent} event */
+  function onClick(event) {
+    const target = event.target instanceof Element && event.target.closest("a");
+    if (!target || event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    void ask({
+      title: "Discard your edit?",
+      body: el("p", {}, "You have not saved this value."),
+      action: "Discard edit",
+      isDestructive: true,
+      run: async () => location.assign(target.href),
+    });
+  }
+
+  form.addEventListener("input", () => {
+    addEventListener("click", onClick, { signal });
+    addEventListener("beforeunload", (event) => event.preventDefault(), { signal });
+  }, { once: true });
+  return form;
+}
+
+/**
  * @param {Address} address
  * @param {Value} value
  */
@@ -142,7 +169,7 @@ function description({ bytes, tag, ttlMs }) {
     ["Kind", kindOf(bytes)],
     ["Size", size(bytes.length)],
     ["Tag", tag],
-    ["Expires", ttlMs === undefined ? "never" : `in ${duration(ttlMs)}, at ${end}`],
+    ["Expires", ttlMs === undefined ? "never" : `at ${end}`],
   ]);
 }
 
@@ -170,12 +197,12 @@ export function valuePage(address, { user, signal }) {
       kind === "a queue" ? queueView(address, { isWritable, signal })
       : kind === "an encrypted value" ? el("div.notice.warn", {}, ENCRYPTED)
       : kind ? el("p.hint", {}, `This is ${kind} in areg's own format, so the console does not edit it.`)
-      : isWritable ? editor(address, value)
+      : isWritable ? guardEdits(editor(address, value), signal)
       : el("div.card", {}, valueInput(value.bytes, { isWritable }).node));
   });
 
   /** @type {[string, string][]} */
   const steps = [[pool ? `Keys of ${pool}` : "Keys", link("keys", { pool })]];
-  if (folder) steps.push([folder, listHref]);
+  if (folder) steps.push([folder.replace(/(?<=.)\/$/, ""), listHref]);
   return [breadcrumbs(steps), heading(named(key), actions), content.node];
 }
