@@ -36,6 +36,11 @@ function authority() {
   return JSON.stringify([session.token, admin || [create_buckets, read, append, write, rights]]);
 }
 
+function logOut() {
+  rewrite(link("")); // The next user may have no rights for this page.
+  setSession(null);
+}
+
 function showHeader() {
   const user = session?.user;
   const [current] = currentRoute().path;
@@ -43,7 +48,7 @@ function showHeader() {
     user && isFor(user) && el("a", { href: link(path), "aria-current": path === current && "page" }, title)));
   patch(byId("account"), user && [
     el("span", {}, user.name),
-    button("Log out", () => setSession(null), { class: "quiet" }),
+    button("Log out", logOut, { class: "quiet" }),
   ]);
 }
 

@@ -11,6 +11,7 @@ import { rates, withSample } from "./cluster-rates.js";
 import { hasWeakMap, isChanging, nextStep, notes, shardsLeft, toneOf, warnings } from "./cluster-text.js";
 import { el, patch } from "./dom.js";
 import { clock, plural, some } from "./format.js";
+import { completeUser } from "./login.js";
 import { link, rewrite, setTitle } from "./routes.js";
 
 /**
@@ -109,6 +110,7 @@ export function clusterPage({ query, signal }) {
     if (report && feed.isCurrent) {
       samples = withSample(samples, report, feed.receivedMs);
       shardTotal = isChanging(report) ? Math.max(shardTotal, shardsLeft(report)) : 0;
+      completeUser(report);
     }
     draw();
   });

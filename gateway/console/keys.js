@@ -1,11 +1,11 @@
 // The page that lists the keys of a pool.
 
-/** @import { Entry, Report, User, Visit } from "./types.js" */
+/** @import { Entry, User, Visit } from "./types.js" */
 import { get } from "./api.js";
 import { fromJson } from "./bytes.js";
 import { el, patch } from "./dom.js";
 import { size } from "./format.js";
-import { prefixOf, rightsIn } from "./rights.js";
+import { keyPools, prefixOf, rightsIn } from "./rights.js";
 import { link, rewrite } from "./routes.js";
 import { createKey, valuePage } from "./value.js";
 import { button, empty, field, heading, loader, named, pager, prefixFilter, table } from "./widgets.js";
@@ -29,14 +29,9 @@ function poolChooser({ user, signal }, pool) {
       el("option", { value: name, selected: name === pool, "data-key": name }, name || NO_POOL)));
   }
 
-  /** @param {Report} report */
-  function offerAll({ pools, users_pool }) {
-    offer(["", ...pools.filter((each) => !each.objects && each.name !== users_pool).map((each) => each.name)]);
-  }
-
   offer(user.admin ? [""] : user.rights.map((right) => right.pool ?? ""));
   const showFailure = () => chooser.append(el("option", { disabled: true }, "other pools are unknown; reload"));
-  if (user.admin) get("cluster", { signal }).then(offerAll, showFailure);
+  if (user.admin) get("cluster", { signal }).then((report) => offer(["", ...keyPools(report)]), showFailure);
   return field("Pool", chooser);
 }
 

@@ -1,9 +1,9 @@
 // The login page.
 
-/** @import { User } from "./types.js" */
+/** @import { Report, User } from "./types.js" */
 import { get } from "./api.js";
 import { el, replace } from "./dom.js";
-import { failedWith, Failure } from "./http.js";
+import { failedWith, Failure, messageOf } from "./http.js";
 import { NO_RIGHTS } from "./rights.js";
 import { setTitle } from "./routes.js";
 import { session, setSession } from "./session.js";
@@ -20,7 +20,7 @@ const SOME_ADMIN = { ...NO_RIGHTS, admin: true, name: "", keys: [] };
  * @returns {Promise<User>}
  */
 async function identify(token) {
-  if (!/^[!-~]+$/.test(token)) throw new Failure("unauthorized", "");
+  if (!/^[!-~]+$/.test(token)) throw new Failure("unauthorized", "This is no token. A token begins with areg_.");
   const me = get("me", { token });
   const isQuick = await Promise.race([
     me.then(() => true, (error) => !failedWith(error, "unavailable")),
@@ -38,21 +38,31 @@ export async function refreshUser() {
   if (session === before && JSON.stringify(user) !== JSON.stringify(before.user)) setSession({ ...before, user });
 }
 
+/**
+ * After a login in an outage, fetch the user's name once the users can be read.
+ * @param {Report} report
+ */
+export function completeUser({ pools, users_pool }) {
+  const isReadable = pools.some((pool) => pool.name === users_pool && pool.read_tolerance >= 0);
+  if (isReadable && !session?.user.name) void refreshUser();
+}
+
 /** @param {string} reason why the last login has ended */
 export function loginPage(reason) {
   const input = el("input", { type: "password", required: true, autocomplete: "current-password" });
   const outcome = el("div", {}, reason && problem(new Failure("unauthorized", reason)));
-  const refused = new Failure("unauthorized", "This token is unknown or revoked. Check that you copied all of it.");
 
   /** @param {Event} event */
   async function onsubmit(event) {
     event.preventDefault();
-    const token = input.value.trim();
+    const token = /AREG_TOKEN=["']?([^\s"';]+)/.exec(input.value)?.[1] ?? input.value.trim();
     replace(outcome, el("p.hint", { role: "status" }, "Checking the token…"));
     try {
       setSession({ token, user: await identify(token) });
     } catch (error) {
-      replace(outcome, problem(failedWith(error, "unauthorized") ? refused : error));
+      const isUnknown = failedWith(error, "unauthorized") && messageOf(error).includes("unknown or revoked");
+      const advised = new Failure("unauthorized", `${messageOf(error)} Check that you copied all of the token.`);
+      replace(outcome, problem(isUnknown ? advised : error));
       input.select();
     }
   }

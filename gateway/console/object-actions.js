@@ -44,7 +44,7 @@ export async function shareObject(bucket, key) {
   if (!isMade) return;
   tell("Your link",
     copyable(url, "the link"),
-    el("p.hint", {}, `It works for ${lifetime.selectedOptions[0]?.text}, or until your key is revoked.`));
+    el("p.hint", {}, `It works for ${lifetime.selectedOptions[0]?.text}, or until your access key is revoked.`));
 }
 
 /**

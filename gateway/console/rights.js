@@ -1,8 +1,9 @@
 // A user's rights: what they allow, in words, and as a form.
 
-/** @import { Child, Right, Rights } from "./types.js" */
+/** @import { Child, Report, Right, Rights } from "./types.js" */
+import { get } from "./api.js";
 import { fromJson, spell, toBase64, unspell } from "./bytes.js";
-import { el } from "./dom.js";
+import { el, replace } from "./dom.js";
 import { badge, button, field, named, select, VERBATIM } from "./widgets.js";
 
 /** @type {Rights} */
@@ -46,15 +47,32 @@ export function describeRights(user) {
 }
 
 /**
+ * The pools whose keys the API serves.
+ * @param {Report} report
+ */
+export const keyPools = ({ pools, users_pool }) =>
+  pools.filter((pool) => !pool.objects && pool.name !== users_pool).map((pool) => pool.name);
+
+/**
  * @param {Right} right
+ * @param {Promise<string[] | undefined>} pools
  * @param {() => void} onRemove
  */
-function rightRow(right, onRemove) {
+function rightRow(right, pools, onRemove) {
   const access = select([["read", "read"], ["write", "write"]], right.access);
-  const pool = el("input", { value: right.pool, placeholder: "no pool", ...VERBATIM });
+  const pool = el("input", { value: right.pool, placeholder: "by prefix", list: "pools", ...VERBATIM });
   const prefix = el("input", { value: spell(prefixOf(right)), placeholder: "all keys", ...VERBATIM });
+  const warning = el("small.warn", { role: "status" });
+  async function checkPool() {
+    const known = await pools;
+    const name = pool.value.trim();
+    const isUnknown = name && known && !known.includes(name);
+    replace(warning, isUnknown && ["There is no pool of keys with the name ", named(name), " now."]);
+  }
+  pool.oninput = checkPool;
+  void checkPool();
   const node = el("div.right", {}, field("Access", access), field("Pool", pool), field("Prefix", prefix),
-    button("Remove", onRemove, { class: "quiet" }));
+    button("Remove", onRemove, { class: "quiet" }), warning);
   const read = () => ({
     access: /** @type {Right["access"]} */ (access.value),
     pool: pool.value.trim(),
@@ -67,15 +85,19 @@ function rightRow(right, onRemove) {
 function keysForm(rights) {
   /** @type {Set<ReturnType<rightRow>>} */
   const rows = new Set();
+  const choices = el("datalist", { id: "pools" });
+  const pools = get("cluster").then(keyPools, () => undefined);
+  void pools.then((names) => replace(choices, names?.map((value) => el("option", { value }))));
   const adder = button("Add a right for keys", () => add({ access: "read" }).querySelector("select")?.focus());
   const node = el("fieldset", {},
     el("legend", {}, "Keys"),
-    el("p.hint", {}, "Writing includes reading. Without a pool, a right is for the pools of the cluster file."),
-    adder);
+    el("p.hint", {}, "Writing includes reading. Without a pool, a right is for requests that name no pool."),
+    adder,
+    choices);
 
   /** @param {Right} right */
   function add(right) {
-    const row = rightRow(right, () => {
+    const row = rightRow(right, pools, () => {
       rows.delete(row);
       row.node.remove();
       adder.focus();

@@ -32,7 +32,7 @@ const change = (action, name, { body, access_key } = {}) =>
 function showSecrets({ name, token, access_key, secret_key }) {
   const secret = (/** @type {string} */ label, /** @type {string} */ text) =>
     el("div.field", {}, el("h3", {}, label), copyable(text, `the ${label.toLowerCase()}`));
-  tell(`The new key of ${name}`,
+  tell(`The new access key of ${name}`,
     warning("Copy these now. The token and the secret key are never shown again."),
     secret("Token", token),
     secret("Access key", access_key),
@@ -63,9 +63,9 @@ function addUser() {
 
 /** @param {User} user */
 function rotate(user) {
-  const body = el("p", {}, "This gives ", named(user.name), " a new key. ",
-    user.keys.length > 0 && "The present key keeps working; revoke it once nothing uses it.");
-  return askForKey("Rotate the key", body, "Create key", () => change("rotate", user.name));
+  const body = el("p", {}, "This gives ", named(user.name), " a new access key, with a new token. ",
+    user.keys.length > 0 && "The present one keeps working; revoke it once nothing uses it.");
+  return askForKey("Rotate the access key", body, "Create access key", () => change("rotate", user.name));
 }
 
 /** @param {string} name */
@@ -110,20 +110,20 @@ async function editRights(name) {
 async function revoke(user, access_key) {
   const isLast = user.keys.length === 1;
   const isDone = await ask({
-    title: "Revoke this key?",
+    title: "Revoke this access key?",
     body: [
-      el("p", {}, "This revokes the key ", named(access_key), " of ", named(user.name),
+      el("p", {}, "This revokes the access key ", named(access_key), " of ", named(user.name),
         ". Its token, its secret key and its shared links stop working within a second.",
-        isLast && " The user has no other key."),
+        isLast && " The user has no other access key."),
       isMe(user) && warning(isLast
-        ? `This is your only key, so you will lock yourself out. ${WAY_BACK}`
-        : "This is your own key. If you have logged in with it, you will need the token of your other key."),
+        ? `This is your only access key, so you will lock yourself out. ${WAY_BACK}`
+        : "This is your own access key. If you have logged in with it, you will need the token of the other one."),
     ],
-    action: "Revoke key",
+    action: "Revoke access key",
     isDestructive: true,
     run: () => change("revoke", user.name, { access_key }),
   });
-  if (isDone) toast("Revoked the key ", named(access_key), ".");
+  if (isDone) toast("Revoked the access key ", named(access_key), ".");
 }
 
 /** @param {User} user */
@@ -156,7 +156,8 @@ function userRow(user, reload) {
     rowButton("Delete", user.name, () => remove(user).then(reload)),
   ];
   const name = [el("strong", {}, user.name), isMe(user) && el("small", {}, " you")];
-  return { key: user.name, cells: [name, describeRights(user), keys.length ? keys : "none", actions] };
+  const limit = keys.length >= KEYS_MAX && el("p.hint", {}, "Two is the limit. To rotate, first revoke one.");
+  return { key: user.name, cells: [name, describeRights(user), keys.length ? [keys, limit] : "none", actions] };
 }
 
 /** @param {Visit} visit */

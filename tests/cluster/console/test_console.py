@@ -96,7 +96,7 @@ class FirstDay(ClusterTest):
 
         self.page.driver.switch_to.window(admins_tab)
         self.page.click("Revoke", row="ann")
-        self.confirm("Revoke key", "ann")
+        self.confirm("Revoke access key", "ann")
         self.page.wait(lambda: http_status(link) == 403, "the link ends")
         self.page.driver.switch_to.window(users_tab)
         self.await_alert("revoked")
