@@ -34,7 +34,7 @@ export const isNearlyFull = (host) => !isFull(host) && (fillOf(host) ?? 0) >= NE
 export const stateOf = (host) => host.text + (isNearlyFull(host) ? ", nearly full" : "");
 
 /** @param {Host} host that is up */
-export const problemOf = (host) => stateOf(host).replace(/^up, /, "");
+export const problemOf = (host) => stateOf(host).replace(", sync none", "").replace(/^up, /, "");
 
 /** @param {Host[]} hosts */
 const idsOf = (hosts) => hosts.map((host) => host.id);

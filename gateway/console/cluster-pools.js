@@ -126,15 +126,36 @@ function changeRow({ pool, state, from, to, added, removed, shards, done_shards,
 }
 
 /**
- * @param {Report} report
- * @param {number} shardTotal
+ * The shards that are left, the most that were left at once, and the work that is left, also in shards.
+ * @typedef {{ left: number, total: number, work: number }} Progress
  */
-export function changes(report, shardTotal) {
+
+/** @type {Progress} */
+export const NO_PROGRESS = { left: 0, total: 0, work: 0 };
+
+/**
+ * Many shards move at once, so their parts count, too. The bar goes back only if more shards are to move.
+ * @param {Progress} before
+ * @param {Report} report
+ * @returns {Progress}
+ */
+export function advanceProgress(before, report) {
   const left = shardsLeft(report);
+  if (!left) return NO_PROGRESS;
+  const work = report.changes.reduce((rest, { progress, shards, done_shards }) =>
+    rest - Math.max((progress ?? 0) * shards - done_shards, 0), left);
+  return { left, total: Math.max(before.total, left), work: left > before.left ? work : Math.min(work, before.work) };
+}
+
+/**
+ * @param {Report} report
+ * @param {Progress} progress
+ */
+export function changes(report, { left, total, work }) {
   const rebalancing = paragraphs(report.text.rebalancing);
   return isChanging(report) && el("section.card.changes", { "data-key": "changes" },
     el("header", {}, el("h2", {}, "Changes under way"), el("strong", {}, `${plural(left, "shard")} left`)),
-    el("progress", { value: shardTotal - left, max: shardTotal, "aria-label": "Progress since this page was opened" }),
+    el("progress", { value: total - work, max: total, "aria-label": "Progress of all changes" }),
     report.changes.map(changeRow),
     rebalancing.length > 0 && el("div.hint", {}, rebalancing));
 }

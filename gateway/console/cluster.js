@@ -6,9 +6,9 @@
 import { followCluster } from "./cluster-feed.js";
 import { absentees, hostsInWords } from "./cluster-hosts.js";
 import { picture } from "./cluster-picture.js";
-import { changes, pools, toleranceOf } from "./cluster-pools.js";
+import { advanceProgress, changes, NO_PROGRESS, pools, toleranceOf } from "./cluster-pools.js";
 import { rates, withSample } from "./cluster-rates.js";
-import { hasWeakMap, isChanging, nextStep, notes, shardsLeft, toneOf, warnings } from "./cluster-text.js";
+import { hasWeakMap, isChanging, nextStep, notes, toneOf, warnings } from "./cluster-text.js";
 import { el, patch } from "./dom.js";
 import { clock, plural, some } from "./format.js";
 import { completeUser } from "./login.js";
@@ -80,8 +80,7 @@ export function clusterPage({ query, signal }) {
   let samples = [];
   /** @type {Feed} */
   let feed;
-  /** The most shards that the present change has had left. */
-  let shardTotal = 0;
+  let progress = NO_PROGRESS;
 
   /** @param {Choice} change */
   function choose(change) {
@@ -96,7 +95,7 @@ export function clusterPage({ query, signal }) {
     const view = report && { report, isCurrent, choice, choose };
     page.classList.toggle("stale", !isCurrent);
     patch(page, banner(feed), view && [
-      isCurrent && [nextStep(report), warnings(report), changes(report, shardTotal)],
+      isCurrent && [nextStep(report), warnings(report), changes(report, progress)],
       rates(report, samples, isCurrent),
       picture(view),
       pools(view),
@@ -109,7 +108,7 @@ export function clusterPage({ query, signal }) {
     const { report } = feed;
     if (report && feed.isCurrent) {
       samples = withSample(samples, report, feed.receivedMs);
-      shardTotal = isChanging(report) ? Math.max(shardTotal, shardsLeft(report)) : 0;
+      progress = advanceProgress(progress, report);
       completeUser(report);
     }
     draw();

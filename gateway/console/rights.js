@@ -67,7 +67,7 @@ function rightRow(right, pools, onRemove) {
     const known = await pools;
     const name = pool.value.trim();
     const isUnknown = name && known && !known.includes(name);
-    replace(warning, isUnknown && ["There is no pool of keys with the name ", named(name), " now."]);
+    replace(warning, isUnknown && ["The cluster has no pool “", named(name), "” for keys."]);
   }
   pool.oninput = checkPool;
   void checkPool();
@@ -91,7 +91,7 @@ function keysForm(rights) {
   const adder = button("Add a right for keys", () => add({ access: "read" }).querySelector("select")?.focus());
   const node = el("fieldset", {},
     el("legend", {}, "Keys"),
-    el("p.hint", {}, "Writing includes reading. Without a pool, a right is for requests that name no pool."),
+    el("p.hint", {}, "Writing includes reading. An empty pool is for requests that name none."),
     adder,
     choices);
 
