@@ -70,8 +70,11 @@ static bool add_value_headers(struct MHD_Response *response, const struct areg_c
     return MHD_add_response_header(response, "Areg-TTL-Ms", text);
 }
 
+/* They mean something only for a document. */
 static bool add_file_headers(struct MHD_Response *response, const struct exchange *exchange)
 {
+    if (text_begins(exchange->file->type, "text/javascript") || text_begins(exchange->file->type, "text/css"))
+        return true;
     const struct console_policy policy = console_policy_of(&exchange->loop->gateway->s3_address, exchange->host);
     return MHD_add_response_header(response, "Content-Security-Policy", policy.text) &&
            MHD_add_response_header(response, "Cross-Origin-Opener-Policy", "same-origin") &&

@@ -228,7 +228,8 @@ enum s3_error metadata_from_head(struct metadata *metadata, const struct head *h
     size_t user_bytes = 0;
     metadata->text[metadata->bytes = 0] = 0;
     for (const struct field *field = head->headers; field < head->headers + head->header_count; field++) {
-        if (!is_stored(field->name))
+        /* A page can only empty the Cache-Control that its browser adds to a conditional upload. */
+        if (!is_stored(field->name) || (!field->value[0] && strcasecmp(field->name, "cache-control") == 0))
             continue;
         if (!field_is_printable(*field))
             return S3_BAD_ARGUMENT;

@@ -13,7 +13,7 @@ class Objects(consoles.BrowserTest):
         self.log_in(f"buckets/{bucket}")
         self.page.choose("Upload files", self.new_folder({"a.txt": b"a"}) / "a.txt")
         self.page.await_text("Uploaded 1 of 1 file")
-        self.assertFalse(self.site.s3.head(f"{bucket}/a.txt").expect().headers["Cache-Control"])
+        self.assertIsNone(self.site.s3.head(f"{bucket}/a.txt").expect().headers["Cache-Control"])
 
     def test_an_object_of_a_public_bucket_shows_a_url_without_a_signature(self):
         bucket = self.new_bucket({"a b.txt": b"public"})

@@ -75,20 +75,22 @@ class Files(RouteTest):
 
     def test_each_file_is_served_as_it_is_and_all_have_less_than_200_kb(self):
         self.assertIn("/", self.paths())
+        size = 0
         for path, file in self.paths().items():
             reply = fetch(self.gateway, path).expect()
+            size += len(reply.headers.as_bytes()) + len(reply.body)
             self.assertEqual(reply.body, file.read_bytes(), path)
             self.assertEqual(reply.headers.get_content_type(), TYPES[file.suffix], path)
             self.assertEqual(reply.headers["X-Content-Type-Options"], "nosniff", path)
             self.assertIsNone(reply.headers["Set-Cookie"], path)
-        self.assertLess(sum(file.stat().st_size for file in self.paths().values()), 200_000)
+        self.assertLess(size, 200_000)
 
     def test_the_policy_allows_only_the_own_files_the_api_and_s3(self):
         expected = dict.fromkeys(["default-src", "base-uri", "form-action", "frame-ancestors", "trusted-types"],
                                  ["'none'"])
         expected |= dict.fromkeys(["script-src", "style-src", "img-src"], ["'self'"])
         expected |= {"connect-src": ["'self'", self.gateway.endpoint], "require-trusted-types-for": ["'script'"]}
-        for path in self.paths():
+        for path in [path for path in self.paths() if not path.endswith((".js", ".css"))]:
             self.assertEqual(policy(fetch(self.gateway, path)), expected, path)
 
     def test_head_gives_the_length_and_a_query_is_ignored(self):
