@@ -10,7 +10,7 @@ import sys
 from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-WIDTH, HEIGHT = 1400, 900
+WIDTH, HEIGHT = 1248, 900
 MARGIN = 16
 KEY_COUNT = 5000
 REPORT_COUNT = 20  # for the curves; one comes every 2 s
@@ -39,7 +39,7 @@ def fill(cluster: Any) -> None:
 def photograph(cluster: Any, gateway: Any, page: Any, path: pathlib.Path) -> None:
     must = helper("harness").must
     fill(cluster)
-    must(cluster.reconfig("apply", "--pool", "objects", "recode", "ec:7+4", "--rate", "1500 KiB/s", "--no-wait"))
+    must(cluster.reconfig("apply", "--pool", "objects", "recode", "ec:7+4", "--rate", "700 KiB/s", "--no-wait"))
     cluster.kill("s8")
     cluster.bench_begin("--mix", "b", "--keys", KEY_COUNT, "--no-fill", "--rate", 300, "--depth", 8, "--run", "10m")
     page.open(gateway.url)

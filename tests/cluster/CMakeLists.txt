@@ -137,6 +137,7 @@ cluster_test(scripts suite LONG_WITH_SANITIZER)
 
 # console/
 cluster_test(console suite BUSY NO_SANITIZER SECURE never)
+cluster_test(console_details suite NO_SANITIZER SECURE never)
 cluster_test(console_lint suite NO_SANITIZER SECURE never)
 cluster_test(console_pages suite NO_SANITIZER SECURE never)
 cluster_test(console_reports suite LONG_WITH_SANITIZER SECURE never)
