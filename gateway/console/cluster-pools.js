@@ -2,7 +2,7 @@
 
 /** @import { Change, Pool, Report } from "./types.js" */
 /** @import { View } from "./cluster.js" */
-import { isChanging, linesOf, paragraphs, shardsLeft, toneOf } from "./cluster-text.js";
+import { folded, isChanging, linesOf, paragraphs, shardsLeft, toneOf } from "./cluster-text.js";
 import { el } from "./dom.js";
 import { percent, plural, sentence, size, some } from "./format.js";
 import { badge, button } from "./widgets.js";
@@ -157,5 +157,5 @@ export function changes(report, { left, total, work }) {
     el("header", {}, el("h2", {}, "Changes under way"), el("strong", {}, `${plural(left, "shard")} left`)),
     el("progress", { value: total - work, max: total, "aria-label": "Progress of all changes" }),
     report.changes.map(changeRow),
-    rebalancing.length > 0 && el("div.hint", {}, rebalancing));
+    rebalancing.length > 0 && el("div.hint", {}, folded(rebalancing)));
 }

@@ -8,6 +8,8 @@ import { copyable, facts, unbroken } from "./widgets.js";
 /** @type {Record<string, "good" | "warn" | "bad" | "plain">} */
 const TONES = { healthy: "good", degraded: "warn", at_risk: "bad", unavailable: "bad" };
 
+const SHOWN_LINES_MAX = 5;
+
 /** @param {string} health */
 export const toneOf = (health) => TONES[health] ?? "plain";
 
@@ -20,6 +22,16 @@ export const linesOf = (text) => (text ?? "").split("\n").filter((line) => line.
  */
 export const paragraphs = (text) =>
   linesOf(text).map((line) => el(line.startsWith(" ") ? "p.detail" : "p", {}, unbroken(line.trim())));
+
+/**
+ * A large cluster may have a line for each of its hosts.
+ * @param {Child[]} lines
+ */
+export function folded(lines) {
+  if (lines.length <= SHOWN_LINES_MAX + 1) return lines;
+  const rest = lines.slice(SHOWN_LINES_MAX);
+  return [lines.slice(0, SHOWN_LINES_MAX), el("details", {}, el("summary", {}, `${rest.length} more lines`), rest)];
+}
 
 /** A gateway that is cut off sees the same as if all hosts were lost, so it must not advise a rescue. */
 const CUT_OFF = "No host answers this gateway. Check the hosts and the network, and run on another machine: " +
@@ -115,7 +127,8 @@ function sortTexts(report) {
 /** @param {Report} report */
 export function warnings(report) {
   const lines = sortTexts(report).warnings;
-  return lines.length > 0 && el("section.card.warnings", { "data-key": "warnings" }, el("h2", {}, "Warnings"), lines);
+  return lines.length > 0 &&
+    el("section.card.warnings", { "data-key": "warnings" }, el("h2", {}, "Warnings"), folded(lines));
 }
 
 /**
@@ -124,7 +137,7 @@ export function warnings(report) {
  */
 function topic(note) {
   const [, name = "note", rest = note] = /^([^:\n]{1,20}): (.*)/s.exec(note) ?? [];
-  return [sentence(name).slice(0, -1), linesOf(rest).map((line) => el("p", {}, unbroken(line.trim())))];
+  return [sentence(name).slice(0, -1), folded(linesOf(rest).map((line) => el("p", {}, unbroken(line.trim()))))];
 }
 
 /** @param {Report} report */
