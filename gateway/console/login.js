@@ -70,7 +70,7 @@ export function loginPage(reason) {
   setTitle("Log in");
   return el("form.card.login", { onsubmit },
     el("h1", {}, "Log in"),
-    field("Token", input, "It begins with areg_, and is kept only in this tab."),
+    field("Token", input, "It is kept only in this tab."),
     outcome,
     el("button.primary", {}, "Log in"),
     el("p.hint", {}, "No token? An admin makes one on the page Users, or with ",

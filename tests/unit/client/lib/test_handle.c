@@ -460,6 +460,20 @@ static void take_host(const struct areg_host_status *host, void *arg)
     assert_string_equal(host->status, host->is_up ? "{\"faults\":0}" : "");
 }
 
+static void a_handle_prints_whole_seeds_of_all_hosts_although_it_had_only_one(void **state)
+{
+    struct setting *setting = *state;
+    const char *all = local_hosts_seeds(setting->hosts);
+    char text[1024];
+    reopen(setting, local_hosts_address(setting->hosts, 2));
+    put_text(setting->client, "k", "v");
+    assert_int_equal(areg_seeds(setting->client, text, sizeof text), strlen(all));
+    assert_string_equal(text, all);
+    assert_int_equal(areg_seeds(setting->client, text, strlen(all)), strrchr(all, ',') - all);
+    assert_int_equal(strlen(text), strrchr(all, ',') - all);
+    assert_int_equal(areg_seeds(setting->client, NULL, 0), 0);
+}
+
 static void a_ping_tells_of_every_host_in_order(void **state)
 {
     struct setting *setting = *state;
@@ -548,6 +562,7 @@ int main(void)
         IN_SETTING(keys_of_all_shards_are_listed_once_and_in_order),
         IN_SETTING(a_listing_without_a_quorum_fails_in_time),
         IN_SETTING(a_ping_tells_of_every_host_in_order),
+        IN_SETTING(a_handle_prints_whole_seeds_of_all_hosts_although_it_had_only_one),
         IN_SETTING(an_uncontended_write_takes_two_rounds_and_a_read_one),
         cmocka_unit_test(opening_says_what_is_wrong),
     };
