@@ -20,7 +20,7 @@ const SOME_ADMIN = { ...NO_RIGHTS, admin: true, name: "", keys: [] };
  * @returns {Promise<User>}
  */
 async function identify(token) {
-  if (!/^[!-~]+$/.test(token)) throw new Failure("unauthorized", "This is no token. A token begins with areg_.");
+  if (!/^[!-~]+$/.test(token)) throw new Failure("unauthorized", "This is no token. Check what you have copied.");
   const me = get("me", { token });
   const isQuick = await Promise.race([
     me.then(() => true, (error) => !failedWith(error, "unavailable")),

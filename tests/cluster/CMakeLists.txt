@@ -136,7 +136,7 @@ cluster_test(scan smoke NO_SANITIZER)
 cluster_test(scripts suite LONG_WITH_SANITIZER)
 
 # console/
-cluster_test(console suite BUSY NO_SANITIZER SECURE never)
+cluster_test(console suite ALONE NO_SANITIZER SECURE never)
 cluster_test(console_details suite NO_SANITIZER SECURE never)
 cluster_test(console_lint suite NO_SANITIZER SECURE never)
 cluster_test(console_pages suite NO_SANITIZER SECURE never)
@@ -342,7 +342,7 @@ endforeach()
 set_tests_properties(cluster.auto_rebuild cluster.expiry cluster.rescue cluster.upgrade cluster.watch
                      PROPERTIES COST 60)
 set_tests_properties(cluster.readme cluster.report cluster.admin cluster.advice cluster.backup cluster.s3_clients
-                     cluster.s3_connections cluster.s3_faults cluster.console PROPERTIES COST 50)
+                     cluster.s3_connections cluster.s3_faults PROPERTIES COST 50)
 # Unless the compiler's cache has the release, most of the time is for building that, beside other tests.
 set_property(TEST cluster.upgrade cluster.upgrade.long APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
 # It builds the release in the same folder.

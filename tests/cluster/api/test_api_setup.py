@@ -44,6 +44,7 @@ class Lab(Shell):
         self.assertRegex(output, '^hello\nhellohello{"error":"denied"')
         document = self.describe()
         self.assertEqual(document["api"]["pid"], document["s3"]["pid"])
+        self.assertIn(f"console at {document['api']['url']} ", self.shell("areg-lab up --api 2>&1"))
         for name in "users.secret", "api-token.conf":
             self.assertEqual(stat.S_IMODE((self.dir / name).stat().st_mode), 0o600)
         self.assertNotIn(document["api"]["token"], (self.dir / "_gateway.log").read_text())

@@ -25,9 +25,10 @@ class Dev(s3_harness.Gateway):
 
     def __init__(self, process, given):
         self.process, self.trust = process, None
-        self.printed = b"".join(harness.next_line(process.stdout) for _ in range(4)).decode()
+        self.printed = b"".join(harness.next_line(process.stdout) for _ in range(5)).decode()
         self.variables = {name: given[value[1:]] if value.startswith("$") else value
                           for name, value in re.findall(r"(\w+)=(\S+)", self.printed)}
+        assert f"The console is at {self.variables['AREG_URL']};" in self.printed, self.printed
         self.address = self.variables["AWS_ENDPOINT_URL"].removeprefix("http://")
         self.s3 = s3_harness.Client(self, {"access_key": self.variables["AWS_ACCESS_KEY_ID"],
                                            "secret_key": self.variables["AWS_SECRET_ACCESS_KEY"]})
