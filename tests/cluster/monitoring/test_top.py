@@ -12,6 +12,7 @@ import unittest
 import harness
 
 SECONDS_MAX = 30
+KEY_COUNT = 800
 FIGURE = r" +\d[\d.]*[a-zA-Z]*"
 BUSY = r" +[1-9][\d.]*[a-zA-Z]*"
 IDLE_HOST = rf"up{FIGURE * 6} +- +-$"  # no request, so no latency
@@ -148,6 +149,27 @@ class Top(unittest.TestCase):
         self.assertEqual((document["health"], host["gets_per_s"], host["get_p99_us"]), ("at_risk", 0, None))
         self.assertEqual(harness.run([*command, "nopool"], cluster.seeds).returncode, 3)
         harness.must(harness.run(["sh", "-c", '"$@" | head -n 1', "sh", *command], cluster.seeds))
+
+    def test_the_progress_of_a_pool_with_many_shards_is_the_share_of_its_moved_keys(self) -> None:
+        cluster = self.enterContext(harness.Cluster(hosts=5, code="repl:3", name="top", sync="none", shards=16,
+                                                    spare=False))
+        cluster.bench("--mix", "c", "--keys", KEY_COUNT, "--value", "8KiB", "--ops", 1)
+
+        def ask(*words: str) -> dict:
+            return json.loads(cluster.reconfig(*words, "--json").stdout)
+
+        def moved_share() -> float:
+            pending = ask("progress", "--verbose")["pending"]
+            return (sum(shard["registers"] for shard in pending) / KEY_COUNT) + (16 - len(pending)) / 16
+
+        harness.wait_until(lambda: (ask("status")["pools"][0]["usage"] or {}).get("keys", 0) > 0.9 * KEY_COUNT,
+                           SECONDS_MAX, "the hosts have counted the keys")
+        harness.must(cluster.reconfig("apply", "recode", "ec:2+1", "--rate", "50 KiB/s", "--no-wait"))
+        harness.wait_until(lambda: len(ask("progress", "--verbose")["pending"]) == 16, SECONDS_MAX, "all shards move")
+        harness.wait_until(lambda: moved_share() > 0.25, SECONDS_MAX, "a quarter has moved")
+        harness.must(cluster.reconfig("pause"))
+        before, shown, after = moved_share(), ask("top", "-i", "100ms")["pools"][0]["progress"], moved_share()
+        self.assertTrue(before - 0.1 < shown < after + 0.1, (before, shown, after))
 
 
 if __name__ == "__main__":
