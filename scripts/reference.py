@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Writes the generated pages of docs/reference/: from the tables and help texts of the programs, and from areg.h."""
 import argparse
+import collections
 import pathlib
 import re
 import sys
@@ -38,6 +39,9 @@ FUNCTIONS = """\
 These are all functions of `libareg`, with their comments from [`areg.h`](../../include/areg.h). That header also has
 the structs, constants and callbacks. [Use from C](../use/c.md) shows a first program, and how to build it."""
 
+COMMON = "Each command below also takes these flags, unless it lists its own form of one, or says that it lacks one:"
+
+FLAG = r"(?m)^ {2,6}(?:-\w, )?(--[\w-]+).*\n(?: {7,}\S.*\n)*"
 COMMENT = r"^/\*(?:(?!\*/).)*\*/\n"
 
 
@@ -61,8 +65,42 @@ def setting_row(name: str, flag: str, value: str, variable: str, unit: str, leas
             reloads and "yes", meaning]
 
 
-def help_parts(command: helps.Command) -> list[str]:
-    return [f"{'##' if len(command.words) == 1 else '###'} {' '.join(command.words)}", box("text", command.text)]
+def flag_lines(command: helps.Command) -> dict[str, str]:
+    """By the long name."""
+    return {found[1]: found[0] for found in re.finditer(FLAG, command.part("flags") + "\n")}
+
+
+def common_flags(program: helps.Command) -> dict[str, str]:
+    """The flags that most of its commands have, in their most frequent wording."""
+    lists = [flag_lines(command) for command in program.walk() if command.flags and command is not program]
+    common = {}
+    for name in dict.fromkeys(name for lines in lists for name in lines):
+        found = [lines[name] for lines in lists if name in lines]
+        if len(found) > max(len(lists) / 2, 1):
+            wording = collections.Counter(" ".join(line.split()) for line in found).most_common(1)[0][0]
+            common[name] = next(line for line in found if " ".join(line.split()) == wording)
+    return common
+
+
+def help_without(command: helps.Command, common: dict[str, str]) -> list[str]:
+    own, text = flag_lines(command), command.text
+    for name, line in own.items():
+        if line.split() == common.get(name, "").split():
+            text = text.replace(line, "", 1)
+    lacked = [code(name) for name in common if own and name not in own]
+    return [box("text", text.replace("flags:\n\n", "").removesuffix("flags:\n")),
+            *([f"It lacks {', '.join(lacked)}."] if lacked else [])]
+
+
+def help_parts(program: helps.Command) -> list[str]:
+    common = common_flags(program)
+    parts = [f"## {program.words[0]}", box("text", program.text)]
+    if common:
+        rows = [[code(term.strip()), meaning] for line in common.values() for term, meaning in helps.terms(line)]
+        parts += [COMMON, table("flag meaning", rows)]
+    for command in list(program.walk())[1:]:
+        parts += [f"### {' '.join(command.words)}", *help_without(command, common)]
+    return parts
 
 
 def comment_text(comment: str) -> str:
@@ -110,8 +148,7 @@ def pages(folder: pathlib.Path) -> dict[str, list[str]]:
         "status.md": ["# Metrics of a host", NOTE.format("server/daemon/metrics.h"), STATUS,
                       table("metric kind unit series meaning", metrics)],
         "commands.md": ["# Commands", NOTE.format("the help texts"),
-                        *(part for name in helps.PROGRAMS for command in helps.read(folder, name).walk()
-                          for part in help_parts(command))],
+                        *(part for name in helps.PROGRAMS for part in help_parts(helps.read(folder, name)))],
         "c.md": ["# C functions", NOTE.format("include/areg.h"), FUNCTIONS,
                  *function_parts((ROOT / "include/areg.h").read_text(encoding="utf-8"))],
     }
