@@ -13,7 +13,7 @@ static const struct program program = {
                   "Run local and simulated clusters, loads, checks and experiments.\n\ncommands:\n",
     .help_end = "\nFor the flags of a command: areg-lab COMMAND --help\n\n"
                 "examples:\n"
-                "  export AREG_SEEDS=$(areg-lab up)\n"
+                "  export AREG_SEEDS=$(areg-lab up --code ec:3+2 --transactional)\n"
                 "  areg-lab bench --mix a --run 10s --history load.jsonl\n"
                 "  areg-lab check load.jsonl\n"
                 "  areg-lab down\n",

@@ -15,6 +15,7 @@
 #define USERS_POOL_NAME "users"
 #define USERS_KEY_NAME "users.secret"
 #define API_USER_NAME "root"
+#define OBJECT_POOL_VARIABLE "AREG_OBJECT_POOL" /* for applications; the two commands name that pool differently */
 #define S3_REGION "us-east-1"
 
 enum { S3_NEW_ACCESS_KEY_BYTES = 20, S3_NEW_SECRET_KEY_BYTES = 40, S3_VARIABLE_COUNT = 13 };

@@ -39,6 +39,7 @@ static const char *const OF_ONE_PROCESS[] = {ENVIRONMENT_OF_ONE_HOST,
                                              NULL};
 static const char *const SHAREABLE[] = {"AREG_SEEDS",
                                         "AREG_POOL",
+                                        "AREG_OBJECT_POOL",
                                         "AREG_MOVED",
                                         "AREG_THROTTLE",
                                         "AREG_CIPHER",

@@ -21,6 +21,7 @@ static bool visit_all(const struct local_cluster *cluster, const struct up_flags
         /* A key for another cluster would keep clients from using an open one. */
         {true, {"AREG_SECURITY_SECRET", NULL}},
         {cluster->has_objects, {"AREG_POOL", up->has_objects || !wants_gateway ? OBJECT_POOL_NAME : NULL}},
+        {cluster->has_objects, {OBJECT_POOL_VARIABLE, OBJECT_POOL_NAME}},
         {up->gateway.api, {"AREG_URL", gateway->url}},
         {up->gateway.api, {"AREG_TOKEN", gateway->token}},
         {up->gateway.api, {"AREG_GATEWAY_USERS_KEY", local_file_path(cluster, USERS_KEY_NAME, users_key)}},

@@ -577,7 +577,7 @@ const struct command command_bench = {
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"
                 "  areg-lab bench --mix a --rate 500 --depth 64 --run 10s --csv load.csv\n"
                 "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n"
-                "  areg-lab bench --mix a --prefix meta/ --logs 16 --tags 8 --value 1KiB\n"
+                "  areg-lab bench --mix a --logs 16 --tags 8 --value 1KiB\n"
                 "  areg-lab bench --pool objects --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
     .timeout_ms = 5000,
     .run = run_bench,

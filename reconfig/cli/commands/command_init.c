@@ -370,8 +370,9 @@ const struct command command_init = {
         "keys that begin with meta/ are in a transactional one, \"meta\".\n\n"
         "With --s3, the folder \"gateway\" has the settings of an S3 gateway, its key for the object pool \"s3\",\n"
         "and its first user, \"admin\". The last commands create that pool, start a gateway on this machine, and\n"
-        "read admin/s3.sh, which sets the variables of AWS clients and of the rclone remote \"areg\". Older AWS\n"
-        "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
+        "read admin/s3.sh. That sets the pool's name in AREG_OBJECT_POOL, and the variables of AWS clients and of\n"
+        "the rclone remote \"areg\". Older AWS clients contact Amazon unless you give the endpoint:\n"
+        "aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
         "With --api, that folder is for areg-gateway, which serves the HTTP API, and with --s3 also S3. Its key may\n"
         "write in all pools, and users.secret seals its users. The last commands create their pool \"users\" and\n"
         "the admin \"root\", and set AREG_URL and AREG_TOKEN.\n\n"
@@ -381,9 +382,9 @@ const struct command command_init = {
         "the hosts found the map and spread the pools by themselves, once all of them have started.\n\n"
         "Other hosts on a shared machine, and those on a loopback address, have no service. They keep their data in\n"
         "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
-    .examples = "  areg-reconfig init --transactional --s3 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
+    .examples = "  areg-reconfig init --code ec:3+2 --transactional --s3 --api 10.0.0.{1..5}\n"
                 "  areg-reconfig init r1=10.0.1.{1..7} r2=10.0.2.{1..7} r3=10.0.3.{1..7}\n"
-                "  areg-reconfig init --code ec:4+2 --auto-rebuild 30m --disks /srv/d1,/srv/d2 10.0.0.{1..3}\n"
+                "  areg-reconfig init --code ec:4+2 --transactional --disks /srv/d1,/srv/d2 10.0.0.{1..3}\n"
                 "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
                 "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",
     .word_count_min = 1,

@@ -279,6 +279,7 @@ static enum areg_error write_s3_user(const struct draft *draft, char why[WHY_TEX
         s3_variables((struct s3_login){draft->setup->s3.endpoint, keys.access, keys.secret});
     for (unsigned i = 0; i < S3_VARIABLE_COUNT; i++)
         variable_print(to, variables.at[i]);
+    variable_print(to, (struct variable){OBJECT_POOL_VARIABLE, SETUP_GATEWAY_POOL});
     if (!file_close(to))
         return why_fail(why, AREG_ENOMEM, "out of memory");
     return secret_file_create(path_of(draft, admin, SETUP_ADMIN_VARIABLES, path), text, why);

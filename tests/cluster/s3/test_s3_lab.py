@@ -42,7 +42,7 @@ class Lab(unittest.TestCase):
             export AWS_SESSION_TOKEN=other AWS_CA_BUNDLE=/other AREG_POOL=other
             {UP}; {COPY}
             aws --endpoint-url "${{AWS_ENDPOINT_URL:?}}" s3 cp s3://docs/a.txt -
-            areg get --pool objects docs/a.txt
+            areg get --pool "${{AREG_OBJECT_POOL:?}}" docs/a.txt
             areg put login anna --ttl 1h >/dev/null
             eval "$(areg-lab up --s3 --objects)"; areg get docs/a.txt""")
         self.assertEqual(output, 3 * "hello\n")
