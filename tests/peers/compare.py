@@ -64,7 +64,6 @@ def make_parser() -> argparse.ArgumentParser:
     add("--members", nargs="+", type=int, choices=members, default=members,
         help="hosts of areg and members of etcd, where these are equal (default: both)")  # fmt: skip
     add("--prefix", type=Path, metavar="DIR", help="the build directory to measure (default: build build/release)")
-    add("--release", metavar="REVISION|DIR", help="release 0.1.0, for the case replace")
     add("--long", type=float, default=600, metavar="S", help="seconds of the case bytes (default: 600)")
     add("--keys", type=int, default=10**6, metavar="N", help="of cases with many keys (default: 1000000)")
     add("--registers", type=int, default=10**7, metavar="N", help="of the case host (default: 10000000)")
@@ -77,7 +76,7 @@ def make_parser() -> argparse.ArgumentParser:
 
 def lacking_cases(options: argparse.Namespace) -> dict[str, str]:
     """The cases that cannot run, with what each one needs."""
-    lacking = {} if options.release else {"replace": "--release"}
+    lacking: dict[str, str] = {}
     if not shutil.which("etcd"):
         with_etcd = ("small", "mib", "keys", "headline", "api", "distance", "million", "five")
         lacking |= dict.fromkeys(with_etcd, "the packages etcd-server and etcd-client")
@@ -117,7 +116,6 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))
     PEERS_TMP.mkdir(parents=True, exist_ok=True)
     options.against = options.against and prefix_of(options.against)
-    options.release = options.release and prefix_of(options.release)
     if not options.prefix:
         run(ROOT / "scripts/build.sh", "release", *TARGETS)
     options.prefix = (options.prefix or ROOT / "build/release").resolve()

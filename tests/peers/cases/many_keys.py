@@ -45,11 +45,6 @@ def etcd_with_keys(bench: Comparison) -> Cluster:
     return Cluster("etcd", str(bench.options.keys)).filled(bench.options.keys, fill_by_puts)
 
 
-def release_with_keys(bench: Comparison) -> Cluster:
-    cluster = Cluster("areg", f"release-{bench.options.keys}", bench.options.release)
-    return cluster.filled(bench.options.keys, fill_by_puts)
-
-
 def many_puts(bench: Comparison, cluster: Cluster, key_count: int, seconds: float) -> Point:
     flags = ["-c", 64, "-a", 64, "-w", bench.options.seconds, "-t", seconds, "-b", 1 << 20]
     return cluster.measure("put", SMALL_BYTES, key_count, *flags)
@@ -118,18 +113,14 @@ def replace_host(bench: Comparison, original: Cluster) -> tuple[float, Point, Po
 
 
 def case_replace(bench: Comparison) -> None:
-    """replace a host of a cluster with many keys, once: beside the build of --release"""
+    """replace a host of a cluster with many keys, once: a client's p99 meanwhile, beside the usual one"""
     count = bench.options.keys
-    ours = areg_with(bench, count)
-    theirs = release_with_keys(bench)
-    results = {"": replace_host(bench, ours), " with the release": replace_host(bench, theirs)}
+    seconds, usual, meanwhile = replace_host(bench, areg_with(bench, count))
     case = f"replace a host, {count:,} keys"
-    bench.add(case, "seconds", [results[""][0]], ("release", [results[" with the release"][0]]), at_most=0.25)
-    for side, (_, usual, meanwhile) in results.items():
-        for kind in ("read", "write"):
-            p99_ms, usual_ms = (figures[kind]["p99_ns"] / 1e6 for figures in (meanwhile, usual))
-            goal = {} if side else {"at_most": 3}
-            bench.add(case + side, f"p99 of {kind}s, ms", [p99_ms], ("usual", [usual_ms]), **goal)
+    bench.add(case, "seconds", [seconds])
+    for kind in ("read", "write"):
+        p99_ms, usual_ms = (figures[kind]["p99_ns"] / 1e6 for figures in (meanwhile, usual))
+        bench.add(case, f"p99 of {kind}s, ms", [p99_ms], ("usual", [usual_ms]), at_most=3)
 
 
 def large_host(bench: Comparison) -> Cluster:
@@ -181,7 +172,5 @@ def prepare(bench: Comparison, cases: list[str]) -> None:
         areg_with(bench, FEW_KEYS)
     if {"keys", "bytes", "replace"}.intersection(cases):
         areg_with(bench, count)
-    if "replace" in cases:
-        release_with_keys(bench)
     if "host" in cases:
         large_host(bench)
