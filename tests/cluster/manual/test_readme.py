@@ -15,6 +15,7 @@ from harness import IS_SLOW, SOURCE_DIR
 
 README = (SOURCE_DIR / "README.md").read_text()
 DOCS_DIR = SOURCE_DIR / "docs"
+SHOW_LOGIN = "echo AREG_URL=$AREG_URL AREG_TOKEN=$AREG_TOKEN"
 
 
 def boxes(page, language):
@@ -22,12 +23,10 @@ def boxes(page, language):
     return re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL)
 
 
-def commands_on_a_cluster():
-    """The commands of "Five minutes", except those that build and set the path: the test uses its own build."""
-    lines = boxes(README.split("\n## Five minutes\n")[1], "sh")[0].splitlines()
-    kept = [line for line in lines if not line.startswith(("./scripts/", "export PATH="))]
-    assert len(lines) - len(kept) == 2, lines
-    return kept
+def five_minutes():
+    """The commands on a local cluster, and the command for real machines."""
+    local, real = boxes((DOCS_DIR / "start.md").read_text().split("\n## Five minutes\n")[1], "sh")
+    return local, real.strip()
 
 
 def console(page):
@@ -148,26 +147,34 @@ class Readme(unittest.TestCase):
         self.run_commands("operate/deploy.md", commands, first_lines)
         self.assertEqual(len(started), 6)
 
+    def test_the_readme_starts_a_cluster_with_the_flags_of_the_five_minutes(self):
+        build, up, *rest = boxes(README, "sh")[1].splitlines()  # test_dev_command.py runs the first box.
+        self.assertIn("scripts/build.sh release", build)
+        self.assertEqual(up, five_minutes()[0].splitlines()[0])
+        self.assertTrue(self.must_run([up, *rest]).endswith("hello"))
+
     def test_the_five_minutes_work_as_they_are_shown(self):
-        shutil.copytree(DOCS_DIR, self.directory / "docs")
         up = "areg-lab up --secure" if harness.IS_SECURE else "areg-lab up"
-        result = self.run_script([line.replace("areg-lab up", up) for line in commands_on_a_cluster()])
-        self.assertEqual(result.returncode, 0, result.stdout)
-        self.assertIn("hello, world", result.stdout)
-        notes = pathlib.Path("/tmp/notes.md")
-        self.assertEqual(notes.read_text(), README)
-        notes.unlink()
+        self.run_five_minutes(five_minutes()[0].replace("areg-lab up", up))
+
+    def run_five_minutes(self, script):
+        shutil.copytree(DOCS_DIR, self.directory / "docs")
+        printed = self.must_run([script])
+        self.assertEqual(printed.count("hello, world"), 2, printed)
+        for text in "elected", "anna", "docs/use/tutorial.md", ": healthy":
+            self.assertIn(text, printed)
+        self.assertEqual((self.directory / "notes.md").read_text(), README)
 
     def must_run(self, lines):
         result = self.run_script(lines)
         self.assertEqual(result.returncode, 0, result.stdout)
         return result.stdout
 
-    def start_server(self, command):
+    def start_server(self, command, variables=()):
         """A host or a gateway; each prints a line when it is ready."""
         ready = "--ready-fd 1" if command.startswith("aregd ") else ""
         script = f"cd '{self.directory}'; PATH='{harness.BIN_DIR}' exec {command} {ready} 2>>servers.log"
-        server = harness.start(["bash", "-c", script])
+        server = harness.start(["bash", "-c", "\n".join([*variables, script])])
         self.addCleanup(harness.finish, server, harness.COMMAND_SECONDS_MAX)
         self.addCleanup(server.terminate)
         if not server.stdout.readline():
@@ -177,14 +184,17 @@ class Readme(unittest.TestCase):
     def follow_init(self, command):
         """Run it, and what it prints. Returns the commands that set variables, and the servers."""
         printed = self.must_run([command]).split("\n\n", 1)[1]
-        gateway = f"127.0.0.1:{harness.free_port()}"
-        usual = re.search(r"--listen (\S+)", printed)[1]
         login = self.directory / "areg-setup/admin/s3.sh"
-        login.write_text(login.read_text().replace(usual, gateway))
+        for usual in re.findall(r"--(?:api|s3) (127\S+)", printed):
+            free = f"127.0.0.1:{harness.free_port()}"
+            login.write_text(login.read_text().replace(usual, free))
+            printed = printed.replace(usual, free)
         variables, servers = [], []
-        for line in re.findall("(?m)^  (.*)", printed.replace(usual, gateway)):
+        for line in re.findall("(?m)^  (.*)", printed):
             if line.endswith(" &"):
-                servers.append(self.start_server(line.removesuffix(" &")))
+                servers.append(self.start_server(line.removesuffix(" &"), variables))
+            elif "$(" in line:  # It creates a user, so it must run only once.
+                variables.append(f"export {self.must_run([*variables, line, SHOW_LOGIN]).splitlines()[-1]}")
             elif line.startswith(("export ", ". ")):
                 variables.append(line)
             elif line.startswith("areg-reconfig status"):  # A host that is ready may still wait for a slow member.
@@ -195,12 +205,9 @@ class Readme(unittest.TestCase):
 
     def test_the_five_minutes_work_on_a_cluster_from_init_with_the_same_flags(self):
         """The test kills and adds hosts in place of areg-lab. Few shards keep the changes short."""
-        shutil.copytree(DOCS_DIR, self.directory / "docs")
-        script = "\n".join(commands_on_a_cluster())
-        up = re.search(r'eval "\$\(areg-lab up -n 5 (--code \S+) (.*)\)"', script)
-        (init,) = boxes(README.split("\n## Five minutes\n")[1], "sh")[1].splitlines()
-        self.assertEqual(init, f"areg-reconfig init --code ec:3+2 {up[2]} 10.0.0.{{1..5}}")
-        init = init.replace("--code ec:3+2", up[1])  # The script recodes.
+        script, init = five_minutes()
+        up = re.search(r'eval "\$\(areg-lab up (.*)\)"', script)
+        self.assertEqual(init, f"areg-reconfig init {up[1]} 10.0.0.{{1..5}}")
         addresses = [f"127.0.0.1:{harness.free_port()}" for _ in range(5)]
         variables, servers = self.follow_init(
             init.replace("10.0.0.{1..5}", " ".join(["--shards 4 --metrics none", *addresses])))
@@ -213,17 +220,14 @@ class Readme(unittest.TestCase):
             self.must_run([*variables, f"areg-reconfig allow add {host} $(areg-reconfig keygen -q {host}) --role host",
                            f"areg-reconfig seeds --export | sed s/^seeds/join/ >>{host}.conf"])
             self.start_server(f"aregd -c {host}.conf")
-            added.append((f"$(areg-lab host {host} add)", f"{host}@{address}"))
-        for in_lab, here in ((up[0], "\n".join(variables)), *added, ("areg-lab down", ""),
+            added.append(f"{host}@{address}")
+        for in_lab, here in ((up[0], "\n".join(variables)), ("$(areg-lab host s6,s7 add)", " ".join(added)),
                              ("areg-lab host s3,s5 kill", f"kill -KILL {servers[2].pid} {servers[4].pid}"),
-                             ("-o /tmp/notes.md", "-o notes.md")):
+                             ("areg-lab down", "")):
             self.assertIn(in_lab, script)
             script = script.replace(in_lab, here)
         self.assertNotIn("areg-lab ", script)
-        printed = self.must_run([script])
-        self.assertEqual(printed.count("hello, world"), 2, printed)
-        self.assertIn("elected", printed)
-        self.assertEqual((self.directory / "notes.md").read_text(), README)
+        self.run_five_minutes(script)
 
     def test_the_example_in_c_writes_and_reads(self):
         page = (DOCS_DIR / "use/c.md").read_text()
@@ -251,13 +255,12 @@ class Readme(unittest.TestCase):
             result = self.run_script([f'cmake -B build{i} -G Ninja -DFETCHCONTENT_SOURCE_DIR_AREG="$PWD/areg"'])
             self.assertEqual(result.returncode, 0, result.stdout)
 
-    def test_the_index_lists_every_page(self):
-        listed = re.findall(r"\]\((.*?)\)", (DOCS_DIR / "README.md").read_text())
-        pages = [str(page.relative_to(DOCS_DIR)) for page in DOCS_DIR.rglob("*.md")]
-        self.assertCountEqual(["README.md", *listed], pages)
-
-    def test_the_start_is_as_its_page_shows(self):
-        self.run_page("start.md")
+    def test_the_two_indexes_list_every_page_once(self):
+        pages = {str(page.relative_to(DOCS_DIR)) for page in DOCS_DIR.rglob("*.md")}
+        internals = {page for page in pages if page.startswith("internals/") and page != "internals/README.md"}
+        for folder, expected in ("", pages - internals - {"README.md"}), ("internals", internals | {"README.md"}):
+            links = re.findall(r"\]\((.*?)\)", (DOCS_DIR / folder / "README.md").read_text())
+            self.assertCountEqual([os.path.normpath(os.path.join(folder, link)) for link in links], expected)
 
     def test_the_page_on_objects_works(self):
         self.run_page("use/objects.md")

@@ -14,6 +14,7 @@ import unittest
 import harness
 import s3_harness
 from harness import must
+from manual.test_readme import DOCS_DIR, README, boxes
 
 SCRIPTS = harness.SOURCE_DIR / "scripts/package/container"
 KEYS = {"AREG_DEV_TOKEN": "a-token-for-development", "AREG_DEV_ACCESS_KEY": "minioadmin",
@@ -97,6 +98,13 @@ class DevCommand(unittest.TestCase):
         os.killpg(process.pid, signal.SIGKILL)
         harness.wait_until(are_all_killed, 30, "all processes have ended")
         harness.finish(process, 30)
+
+    def test_the_first_commands_of_the_readme_write_and_read_a_key(self):
+        docker, _, script = boxes(README, "sh")[0].partition("\nexport ")
+        self.assertLessEqual(set(docker.split()), set((DOCS_DIR / "operate/containers.md").read_text().split()))
+        self.begin(**dict(re.findall(r"-e (\w+)=(\S+)", docker)))
+        script = f"export {script}".replace(":7690", f":{self.ports['API']}")
+        self.assertTrue(must(harness.run(["sh", "-ec", script], seconds_max=120)).stdout.endswith(b"hello"))
 
     def test_the_given_keys_and_buckets_work_as_soon_as_the_port_answers(self):
         variables = KEYS | {"AREG_DEV_USER": "ann", "AREG_DEV_BUCKETS": "photos, logs.2,photos"}

@@ -20,7 +20,7 @@ import debian
 import harness
 import machines
 from harness import SOURCE_DIR
-from manual.test_readme import boxes, commands_on_a_cluster
+from manual.test_readme import boxes, five_minutes
 
 PACKAGES = "areg-doc areg-host areg-s3 areg-tools libareg-dev libareg0 python3-areg"
 INSTALL = "apt-get install -qy --no-install-recommends /packages/{}/*.deb"
@@ -80,7 +80,7 @@ class Packages(unittest.TestCase):
         self.admin.must(f"apt-get install -qy --no-install-recommends {S3_TOOLS}")
 
     def run_the_five_minutes(self) -> None:
-        script = "\n".join(["cd; cp -r /usr/share/doc/areg/{README.md,docs} .", *commands_on_a_cluster()])
+        script = "\n".join(["cd; cp -r /usr/share/doc/areg/{README.md,docs} .", five_minutes()[0]])
         output = self.admin.must(f"useradd -m -s /bin/bash user && runuser user -- -ec {shlex.quote(script)}")
         self.assertEqual(output.count("hello, world"), 2, output)
 
@@ -165,6 +165,10 @@ class Packages(unittest.TestCase):
         self.assertNotEqual(self.gateway.run("runuser -u areg cat /etc/areg/users.secret").returncode, 0)
         self.assertEqual(self.admin.must(f"curl -sS --cacert /root/gateway-cert.pem -H 'Authorization: Bearer {token}' "
                                          f"https://{self.gateway.address}:7690/v1/kv/meta/small"), "from Python")
+        # The console's report comes from a child process, in the unit's sandbox.
+        report = self.admin.must(f"curl -fsS --cacert /root/gateway-cert.pem -H 'Authorization: Bearer {token}' "
+                                 f"https://{self.gateway.address}:7690/v1/cluster?wait=30s")
+        self.assertEqual([host["id"] for host in json.loads(report)["hosts"]], HOSTS)
 
     def check_values(self) -> None:
         self.admin.must("areg get large | cmp - /root/large")
