@@ -125,6 +125,8 @@ class Servers(unittest.TestCase):
         printed = self.admin.must("cd; " + init.replace("--auto-rebuild 30m", f"--auto-rebuild {REBUILD_AFTER}"))
         for line in re.findall(r"(?m)^  (.*)", printed.partition("\n\n")[2]):
             self.paste(line)
+            if line == "areg-reconfig status":  # The rest starts a gateway, which these machines lack.
+                break
         self.await_health(ALL)
 
     def run_and_paste(self, script: str) -> None:

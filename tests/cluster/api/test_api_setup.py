@@ -131,25 +131,35 @@ class Init(Shell):
             elif not line.startswith("areg-reconfig status"):  # The next command waits for the hosts.
                 self.run_line(line)
 
-    def manual(self, heading):
-        page = (SOURCE_DIR / "docs/operate/deploy.md").read_text()
-        return boxes(page.split(f"# {heading}\n")[1], "sh")[0]
+    def manual(self, page, heading):
+        """The commands of the first box in a section."""
+        section = (SOURCE_DIR / "docs/operate" / page).read_text().split(f"# {heading}\n")[1]
+        return re.sub(r"\\\n *", "", boxes(section, "sh")[0]).splitlines()
 
     def test_the_printed_commands_start_a_gateway_for_both_ports(self):
         self.follow(self.init("--api --s3"))
         self.assertEqual(self.run_line(f"{PUT}; areg get greeting; {COPY}"), "hellohello\n")
         self.assertEqual(self.run_line("api counter/meta/visits -X POST").strip(), '{"count":"1"}')
 
-    def test_the_manual_has_the_printed_commands_for_the_api_alone(self):
-        printed, manual = self.init("--api --transactional"), self.manual("Serve the HTTP API").splitlines()
-        self.assertEqual([line.replace(f"{self.dir}/", "") for line in printed[-len(manual):]], manual)
-        self.follow(printed)
+    def test_the_printed_commands_start_a_gateway_for_the_api_alone(self):
+        self.follow(self.init("--api --transactional"))
         self.assertEqual(self.run_line(f"{PUT}; api kv/greeting"), "hello")
+
+    def test_the_manual_has_the_printed_commands(self):
+        printed = self.init("--code ec:3+2 --transactional --s3 --api")
+        manual = [line.replace("--shards 64", "--shards 2") for line in self.manual("deploy.md", "Start the gateway")]
+        self.assertEqual([line.replace(f"{self.dir}/", "") for line in printed[-len(manual):]], manual)
 
     def test_the_folder_of_an_s3_gateway_gets_the_api_as_the_manual_says(self):
         self.follow(line for line in self.init("--s3 --transactional") if not line.startswith("areg-s3 "))
-        self.run_line(self.manual("Add the API to an S3 gateway"))
-        self.follow(self.manual("Serve the HTTP API").splitlines())
+        self.run_line("\n".join(self.manual("gateway.md", "Add the API to an S3 gateway")))
+        self.follow(self.manual("deploy.md", "Start the gateway")[1:])
+        self.assertEqual(self.run_line(f"{PUT}; areg get greeting; {COPY}"), "hellohello\n")
+
+    def test_a_cluster_without_a_gateway_gets_one_as_the_manual_says(self):
+        self.follow(self.init("--code ec:3+2 --transactional"))
+        self.run_line("\n".join(self.manual("gateway.md", "Add a gateway")))
+        self.follow(re.sub(r"--users \S+ ", "", line) for line in self.manual("deploy.md", "Start the gateway")[:-1])
         self.assertEqual(self.run_line(f"{PUT}; areg get greeting"), "hello")
 
     def test_the_unit_hands_over_every_file_of_the_gateway_and_no_other_key(self):

@@ -153,12 +153,15 @@ class Packages(unittest.TestCase):
 
     def serve_the_api(self) -> None:
         """By the manual, beside areg-s3."""
-        page = (SOURCE_DIR / "docs/operate/deploy.md").read_text().split("# Serve the HTTP API\n")[1]
-        first_user, service, conversion = boxes(page, "sh")[:3]
+        start, service, conversion = (
+            boxes((SOURCE_DIR / "docs/operate" / page).read_text().split(f"# {heading}\n")[1], "sh")[0]
+            for page, heading in (("deploy.md", "Start the gateway"), ("gateway.md", "Set up"),
+                                  ("gateway.md", "Add the API to an S3 gateway")))
+        first_user = start.partition("\n")[2].partition("areg-gateway serve")[0]  # The object pool exists.
         self.admin.must("cd; mkdir -p areg-setup/gateway; cp -p s3-client.* areg-setup/gateway\n" + conversion)
         self.admin.must("cd; cp -p areg-setup/gateway/* .; for f in cert key; do cp {s3,gateway}-$f.pem; done")
         self.copy_to_gateway("gateway.conf", "gateway.secret", "users.secret", "gateway-cert.pem", "gateway-key.pem")
-        token = self.admin.must("cd\n" + first_user.replace("areg-gateway serve", "echo $AREG_TOKEN #")).split()[-1]
+        token = self.admin.must("cd\n" + first_user + "echo $AREG_TOKEN").split()[-1]
         self.gateway.must(STRICT.format("areg-gateway"))
         self.gateway.must(service)
         self.gateway.must("systemctl reload areg-gateway")
