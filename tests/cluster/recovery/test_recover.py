@@ -1,5 +1,5 @@
 """
-Each row of the table in docs/operate/recover.md: a fault, the symptom that status shows, the remedy, and the data.
+Each message of status in docs/operate/recover.md: a fault, the symptom that status shows, the remedy, and the data.
 
 Rows that are marked as slow need AREG_TEST_SLOW=1.
 """
@@ -45,8 +45,8 @@ def row(symptom: str) -> Callable[[Callable[[Any], None]], Callable[[Any], None]
 
 
 class Table(unittest.TestCase):
-    def test_the_page_begins_with_a_table_whose_rows_all_have_a_case(self) -> None:
-        table = PAGE.read_text().split("\n\n")[1].splitlines()[2:]
+    def test_all_messages_of_status_on_the_page_have_a_case(self) -> None:
+        table = PAGE.read_text().split("\n## Messages of `status`\n\n")[1].split("\n\n")[0].splitlines()[2:]
         self.assertCountEqual([line.split("`")[1] for line in table], CASES)
 
 
