@@ -36,9 +36,8 @@ def go_files():
         yield from (pathlib.Path(folder, name) for name in names if name.endswith(".go"))
 
 
-def box(language):
-    (code,) = re.findall(rf"(?ms)^```{language}\n(.*?)^```", PAGE)
-    return code
+def boxes(language):
+    return re.findall(rf"(?ms)^```{language}\n(.*?)^```", PAGE)
 
 
 class Source(unittest.TestCase):
@@ -79,20 +78,30 @@ class Programs(unittest.TestCase):
         self.assertIn("--- PASS", printed)
         self.assertNotIn("--- SKIP", printed)
 
-    def test_the_module_installs_from_git_and_runs_the_example_as_its_page_shows(self):
-        origin, program = self.dir / "origin", self.dir / "program"
-        shutil.copytree(MODULE_DIR, origin / "client/go")
+    def check_example(self, install, **variables):
+        """In a new project beside areg's sources."""
+        (code,), program = boxes("go"), self.dir / "program"
         program.mkdir()
-        (program / "main.go").write_text(box("go"))
+        (program / "main.go").write_text(code)
+        printed = run("sh", "-ec", f"{install}go run .", cwd=program, **variables,
+                      AREG_URL=self.gateway.url, AREG_TOKEN=self.users.admin)
+        self.assertEqual(printed.splitlines(), ["hello", "app/greeting is bye"])
+        self.assertEqual(printed.splitlines(), re.findall(r"// prints (.*)", code))
+
+    def test_the_module_installs_from_a_folder_and_runs_the_example_without_it(self):
+        shutil.copytree(MODULE_DIR, self.dir / "areg/client/go")
+        self.check_example(boxes("sh")[0] + "go mod vendor\nmv ../areg ../gone\n")
+
+    def test_the_module_installs_from_git_and_runs_the_example_as_its_page_shows(self):
+        origin = self.dir / "origin"
+        shutil.copytree(MODULE_DIR, origin / "client/go")
         settings = self.dir / "gitconfig"
         settings.write_text('[protocol]\nallow = never\n[protocol "file"]\nallow = always\n')  # no network
         variables = {"GIT_CONFIG_GLOBAL": settings, "GIT_CONFIG_NOSYSTEM": "1", "GOMODCACHE": self.dir / "modules",
                      "HTTPS_PROXY": self.dead_url, "HTTP_PROXY": self.dead_url}
         commit = "git init -qb main; git add .; git -c user.name=test -c user.email=test@areg.invalid commit -qm areg"
         run("sh", "-ec", commit, cwd=origin, **variables)
-        printed = run("sh", "-ec", f"go mod init example\n{box('sh')}go run .", cwd=program, **variables,
-                      AREG_GIT=origin.as_uri(), AREG_URL=self.gateway.url, AREG_TOKEN=self.users.admin)
-        self.assertEqual(printed, "hello\n")
+        self.check_example("go mod init example\n" + boxes("sh")[1], **variables, AREG_GIT=origin.as_uri())
 
     def test_a_static_shop_runs_in_an_empty_chroot_and_repeats_no_order(self):
         run("go", "build", "-o", self.dir / "shop", "./examples/shop")

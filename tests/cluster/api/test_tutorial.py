@@ -1,4 +1,4 @@
-"""docs/use/tutorial.md shows the code of the three shops, and its commands work, as do those of languages.md."""
+"""docs/use/tutorial.md shows the code of the three shops, and its commands work, as do those of api.md."""
 
 import os
 import re
@@ -13,9 +13,9 @@ from library import PYTHON_VARIABLES, examples
 
 PAGE = (SOURCE_DIR / "docs/use/tutorial.md").read_text()
 SHOPS = {
-    "python": SOURCE_DIR / "python/examples/shop.py",
     "go": SOURCE_DIR / "client/go/examples/shop/main.go",
     "ts": SOURCE_DIR / "client/typescript/examples/shop.ts",
+    "python": SOURCE_DIR / "python/examples/shop.py",
 }
 
 
@@ -29,7 +29,7 @@ def unindented(code):
 
 def run_commands(commands, folder):
     """Returns their output. Their areg-lab up finds a cluster of the harness, which also ends the gateway."""
-    with api_harness.new_cluster() as cluster:
+    with api_harness.new_cluster(5, "ec:3+2", objects=True) as cluster:
         variables = [f"PATH={harness.BIN_DIR}:{os.environ['PATH']}", f"AREG_LAB_DIR={cluster.dir}", *PYTHON_VARIABLES,
                      "GOPROXY=off", "GOFLAGS=-buildvcs=false", "npm_config_offline=true", "no_proxy=127.0.0.1"]
         result = harness.run(["env", *variables, "bash", "-ec", commands], cwd=folder, seconds_max=300)
@@ -46,7 +46,8 @@ class Tutorial(unittest.TestCase):
 
     def check_shop(self, language, folder=SOURCE_DIR):
         """The second run is in Python, so the direct path finds the replies that the API has stored."""
-        (start, runs), (output,) = boxes("sh"), boxes("text")
+        (_, local, runs), (output,) = boxes("sh"), boxes("text")
+        _, _, start = local.splitlines(keepends=True)  # The test has its own build, and sets the path.
         commands = dict(zip(SHOPS, re.split(r"(?<=\n)(?=\S)", runs), strict=True))
         first = commands[language].replace("npm ci -s && ", "")  # The tools are installed.
         printed = run_commands(start + first + commands["python"], folder)
@@ -64,10 +65,18 @@ class Tutorial(unittest.TestCase):
             shutil.copytree(SOURCE_DIR / "python/examples", copy.dir / "python/examples")
             self.check_shop("ts", copy.dir)
 
-    def test_curl_writes_and_reads_as_the_page_on_languages_shows(self):
-        lines = examples("use/languages.md", "sh").splitlines(keepends=True)
-        commands = "".join(line for line in lines if line.startswith(("eval ", "curl ")))
-        self.assertRegex(run_commands(commands, SOURCE_DIR), r'\A{"tag":"[\w.]+"}\s*hello\Z')
+    def test_the_variables_are_those_of_the_development_container(self):
+        address, token = re.fullmatch(r"export AREG_URL=http://(\S+) AREG_TOKEN=(\S+)\n", boxes("sh")[0]).groups()
+        page = (SOURCE_DIR / "docs/operate/containers.md").read_text()
+        self.assertIn(f"-p {address}:7690 ", page)
+        self.assertIn(f"-e AREG_DEV_TOKEN={token} ", page)
+
+    def test_curl_prints_what_the_page_on_the_api_shows(self):
+        lines = examples("use/api.md", "console").splitlines(keepends=True)
+        with harness.Workspace("tutorial") as folder:
+            printed = run_commands("".join(line[2:] for line in lines if line.startswith("$ ")), folder.dir)
+        shown = "".join(line for line in lines if not line.startswith("$ "))
+        self.assertEqual(*(re.sub(r"\s|\d+\.[0-9a-f]+", "", text) for text in (printed, shown)))
 
 
 if __name__ == "__main__":

@@ -23,11 +23,10 @@ def sections(page):
 
 class Languages(unittest.TestCase):
     is_secure = harness.IS_SECURE
-    has_pools = False
+    cluster_options = {}
 
     def setUp(self):
-        pools = {"pools": self.has_pools, "objects": self.has_pools}
-        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure, **pools))
+        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure, **self.cluster_options))
         self.environment = harness.environment(self.cluster.seeds) | {
             "CPATH": f"{SOURCE_DIR}/include",
             "LIBRARY_PATH": str(LIBRARY_DIR),
@@ -130,10 +129,11 @@ class SealedNode(Languages):
 class Python(Languages):
     """In a new virtual environment, into which pip installs without a network."""
 
-    has_pools = True
+    cluster_options = {"transactional": True, "objects": True}
 
     def setUp(self):
         super().setUp()
+        self.environment["AREG_OBJECT_POOL"] = "objects"
         self.run_here(sys.executable, "-m", "venv", "--without-pip", "venv")
         self.python = str(self.cluster.dir / "venv" / "bin" / "python")
         self.run_here(sys.executable, "-m", "pip", "--python", self.python, "install", "-q", str(SOURCE_DIR / "python"))
@@ -142,16 +142,18 @@ class Python(Languages):
 
     def run_boxes(self, text):
         boxes = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
-        (self.cluster.dir / "page.py").write_text("".join(boxes).replace('"tcp://h1:7600,tcp://h2:7600"', ""))
+        (self.cluster.dir / "page.py").write_text("".join(boxes))
         return self.run_here(self.python, "page.py")
 
     def test_the_page(self):
-        plain, decided = (SOURCE_DIR / "docs" / "use/python.md").read_text().split("\n## Coordination and logs\n")
-        self.assertIn("b'hello' True [b'greeting']", self.run_boxes(plain))
+        first, rest = (SOURCE_DIR / "docs" / "use/python.md").read_text().split("\n## Coordination and logs\n")
+        self.assertIn("b'hello' True [b'greeting']", self.run_boxes(first))
         self.assertEqual(harness.must(self.cluster.areg("get", "greeting")).stdout, b"hello!")
-        self.assertEqual(self.run_boxes(decided).splitlines(), re.findall(r"# prints (.*)", decided))
+        self.assertEqual(self.run_boxes(rest).splitlines(), re.findall(r"# prints (.*)", rest))
 
     def test_every_operation(self):
+        plain = self.enterContext(harness.Cluster(secure=self.is_secure))
+        self.environment["AREG_SEEDS"] = plain.seeds
         self.run_here(self.python, str(SOURCE_DIR / "tests" / "programs" / "operations.py"))
 
 

@@ -191,7 +191,7 @@ class BareDebian(unittest.TestCase):
     BEFORE_OBJECTS = "import shutil; client = areg.Client(pool='objects')\n"
 
     def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
-        secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True, objects=True))
+        secured = self.enterContext(harness.Cluster(name="bare", secure=True, transactional=True, objects=True))
         system = debian.Debian(secured.dir / "root")
         system.install("python3", "python3-venv")
         home = system.root / "root"
@@ -200,9 +200,10 @@ class BareDebian(unittest.TestCase):
         harness.must(run(harness.program("areg-reconfig"), "keygen", "--values", home / "web.values"))
 
         page = (SOURCE_DIR / "docs/use/python.md").read_text()
-        install, examples, fragments = (
+        commands, examples, fragments = (
             re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL) for language in ("sh", "python", "py")
         )
+        (install,) = (each for each in commands if ".whl" in each)
         fragments = [self.BEFORE_OBJECTS + each if "list_objects" in each else each for each in fragments]
         program = "".join([*examples, self.BEFORE_FRAGMENTS, *fragments])
         (home / "page.py").write_text(re.sub('"tcp://h1:.*?"', f'"{secured.seed("s1")}"', program))
@@ -211,9 +212,9 @@ class BareDebian(unittest.TestCase):
             test -z "$(command -v cc gcc cmake areg; ldconfig -p | grep -E 'lib(areg|isal|sodium|config|IPSec)')"
             python3 -m venv venv
             . venv/bin/activate
-            PIP_NO_INDEX=1 PIP_QUIET=1 {install[0]}
+            PIP_NO_INDEX=1 PIP_QUIET=1 {install}
             export AREG_SEEDS={secured.seed("s1")} AREG_SECURITY_SECRET=web.secret AREG_SECURITY_VALUES=web.values
-            python page.py
+            AREG_OBJECT_POOL=objects python page.py
             AREG_CIPHER=openssl python -c 'import areg; print(areg.Client()["greeting"])'
         """
         printed = harness.must(system.run(script)).stdout.decode().splitlines()
