@@ -1,5 +1,5 @@
 """
-The examples of docs/use/coordination.md and docs/use/log.md, run by competing processes in a decided pool.
+The examples of docs/use/coordination.md and docs/use/log.md, run by competing processes.
 
 AREG_TEST_ROUNDS is how often the photo album is filled (default: 1).
 """
@@ -38,7 +38,7 @@ class Client(subprocess.Popen):
 class Coordination(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(harness.Cluster(hosts=3, code="repl:3", pools=True))
+        cls.cluster = cls.enterClassContext(harness.Cluster(hosts=3, code="repl:3", transactional=True))
         header = cls.cluster.dir / "examples.h"
         header.write_text(examples("use/coordination.md", "c") + examples("use/log.md", "c"))
         cls.program = build(cls.cluster.dir, "recipes.c", "cc", "-std=gnu11", "-include", header)
@@ -76,7 +76,7 @@ class Coordination(unittest.TestCase):
         self.results(clients[1:], 1)
         os.kill(pid, signal.SIGKILL)
         self.results(clients, 24)
-        index = harness.must(cluster.areg("get", "meta/album")).stdout.decode().split()
+        index = harness.must(cluster.areg("get", "album")).stdout.decode().split()
         self.assertCountEqual(index, [f"{number}-{photo}" for number in range(8) for photo in range(25)])
 
     def test_the_album_keeps_200_of_200_additions_through_a_new_code_and_a_crash(self):
@@ -86,7 +86,7 @@ class Coordination(unittest.TestCase):
             for number in range(int(os.environ.get("AREG_TEST_ROUNDS", 1))):
                 victim = choices.choice(cluster.ids)
                 self.fill_album(cluster, clients, ["rs:5,3", "rs:5,2", "repl:5"][number % 3], victim)
-                harness.must(cluster.areg("del", "meta/album"))
+                harness.must(cluster.areg("del", "album"))
                 cluster.start_hosts(victim)
 
     def test_four_workers_get_each_of_200_jobs_once(self):
@@ -118,7 +118,7 @@ class Coordination(unittest.TestCase):
 
     def test_a_counter_gives_out_each_number_once(self):
         self.assertCountEqual(map(int, self.compete(self.clients(4), "invoice", 10)), range(1, 41))
-        self.assertEqual(harness.must(self.cluster.areg("get", "meta/invoices")).stdout.strip(), b"40")
+        self.assertEqual(harness.must(self.cluster.areg("get", "invoices")).stdout.strip(), b"40")
 
     def test_conditional_appends_never_overdraw_the_account(self):
         clients = self.clients(4)
@@ -130,7 +130,7 @@ class Coordination(unittest.TestCase):
         script = 'PATH="$0:$PATH"\n' + examples("use/log.md", "sh")
         result = harness.must(harness.run(["sh", "-ec", script, harness.BIN_DIR], self.cluster.seeds))
         self.assertIn(b"1\t7\t2 apples\n", result.stdout)
-        kept = harness.must(self.cluster.areg("log", "read", "meta/orders", "--lines"))
+        kept = harness.must(self.cluster.areg("log", "read", "orders", "--lines"))
         self.assertEqual(kept.stdout, b"3 pears\n1\n2\n3\n")
 
     def test_the_shell_example_of_the_queue_works(self) -> None:
@@ -142,9 +142,9 @@ class Coordination(unittest.TestCase):
     def test_the_example_of_calls_that_do_not_block_works(self) -> None:
         source = self.cluster.dir / "calls.c"
         source.write_text("#include <areg.h>" + examples("use/c.md", "c").rpartition("#include <areg.h>")[2])
-        source.write_text(source.read_text().replace("meta/b", "meta/b \u00e9"), encoding="utf-8")
+        source.write_text(source.read_text().replace("count/b", "count/b \u00e9"), encoding="utf-8")
         result = harness.must(harness.run([build(self.cluster.dir, source, "cc")], self.cluster.seeds))
-        self.assertCountEqual(result.stdout.splitlines(), [b"meta/a is 5", b"meta/b \xc3\xa9 is 5", b"meta/c is 5"])
+        self.assertCountEqual(result.stdout.splitlines(), [b"count/a is 5", b"count/b \xc3\xa9 is 5", b"count/c is 5"])
 
     def test_callbacks_may_throw_fork_and_end_their_thread(self):
         program = build(self.cluster.dir, "unwinding.cc", "c++", "-std=c++17")
@@ -156,8 +156,9 @@ class Coordination(unittest.TestCase):
 
     def test_a_program_watches_and_waits_for_changes(self):
         program = build(self.cluster.dir, "watching.c", "cc", "-std=gnu11")
-        result = harness.run([program], self.cluster.seeds, cwd=self.cluster.dir)
-        failed = self.cluster.dir / "failed"
+        cluster = self.enterContext(harness.Cluster(hosts=3, code="repl:3"))
+        result = harness.run([program], cluster.seeds, cwd=cluster.dir)
+        failed = cluster.dir / "failed"
         self.assertEqual(result.returncode, 0, failed.read_text() if failed.exists() else result.stderr)
 
 

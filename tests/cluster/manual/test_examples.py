@@ -83,11 +83,11 @@ class Examples(unittest.TestCase):
         code = example("log.md", "parts =")
         self.assertRaises(SystemExit, run, code, client=client)
         for number in 9, 10:
-            client[f"meta/orders\0part.a.{number}"] = b"%d" % number
+            client[f"orders\0part.a.{number}"] = b"%d" % number
         run(code, client=client)
-        client["meta/orders\0part.b.11"] = b"of a deleted log"
+        client["orders\0part.b.11"] = b"of a deleted log"
         self.assertRaises(SystemExit, run, code, client=client)
-        self.assertEqual(client["meta/orders"], b"10")
+        self.assertEqual(client["orders"], b"10")
 
 
 class BesideGateway(s3_harness.S3Test):
