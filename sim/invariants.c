@@ -1,5 +1,5 @@
 /*
- * The invariants of registers and operations (docs/research/simulator.md, "What is checked"). The checks use committed
+ * The invariants of registers and operations (docs/internals/simulator.md, "What is checked"). The checks use committed
  * data and the results of operations, and do not rely on the engines' internal state.
  */
 #include "sim/inside.h"

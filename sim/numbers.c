@@ -1,5 +1,5 @@
 /*
- * The checks of the fence (docs/research/simulator.md, "What is checked"). Together they are the steps of its proof:
+ * The checks of the fence (docs/internals/simulator.md, "What is checked"). Together they are the steps of its proof:
  * enough members store a host's numbers in time, a starting host waits for enough of them, and what they know fences
  * a copy.
  */

@@ -1,5 +1,5 @@
 /*
- * Reconstructs each shard's configurations from the disks, and checks their invariants (docs/research/simulator.md,
+ * Reconstructs each shard's configurations from the disks, and checks their invariants (docs/internals/simulator.md,
  * "What is checked"). No engine is consulted. A configuration is a successor once a host has committed it as one,
  * decided once a quorum has accepted it, and finalized once a host has recorded that.
  */

@@ -5,7 +5,7 @@
  * A run has two phases. The first tests safety: clients read and write while faults are injected. The second tests
  * liveness: all faults end, though as many hosts as the code tolerates may stay down. Running operations must then end
  * within a bounded virtual time, and every register must be readable and writable. The invariants of
- * docs/research/simulator.md are checked throughout, and the history at the end.
+ * docs/internals/simulator.md are checked throughout, and the history at the end.
  */
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
@@ -336,7 +336,7 @@ struct sim_map_counts {
 };
 
 struct sim_report {
-    /* The failed check as named in docs/research/simulator.md, such as "I5" or "liveness"; "" if all passed. */
+    /* The failed check as named in docs/internals/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
     char why[SIM_WHY_BYTES];
     uint64_t broken_ns;

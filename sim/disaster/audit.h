@@ -1,6 +1,6 @@
 /*
  * An audit runs the real `status`, and compares the tolerance that it reports with the disks
- * (docs/research/simulator.md, "The reported tolerance").
+ * (docs/internals/simulator.md, "The reported tolerance").
  *
  * The world goes on while `status` runs. So the audit covers the values that were acknowledged when the command began,
  * and counts the fragments that a host had then, or at any of its reports. Likewise, a hung disk or deleted files

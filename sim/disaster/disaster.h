@@ -1,5 +1,5 @@
 /*
- * Faults beyond the fault model (docs/research/simulator.md, "Disasters"): too many lost hosts, hosts that start from
+ * Faults beyond the fault model (docs/internals/simulator.md, "Disasters"): too many lost hosts, hosts that start from
  * copies of different times, and damage on too many members. A run has one disaster, which may combine these.
  *
  * admin.c recovers from it, and losses.c has the checks.

@@ -1,5 +1,5 @@
 /*
- * What a disaster may cost, and the checks that nothing else is lost (docs/research/simulator.md, "Disasters").
+ * What a disaster may cost, and the checks that nothing else is lost (docs/internals/simulator.md, "Disasters").
  *
  * All invariants hold through a disaster and its rescue, until the admin gives up guarantees: by a restore, by --force
  * or by --on-lost. That begins a `lapse`, in which some checks are suspended for some keys (fates.h). It ends when the

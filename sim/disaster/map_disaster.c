@@ -1,5 +1,5 @@
 /*
- * The disaster of a run with a map (docs/research/simulator.md, "Disasters"). It strikes at the end of the run, when
+ * The disaster of a run with a map (docs/internals/simulator.md, "Disasters"). It strikes at the end of the run, when
  * clients are idle, but the hosts may be rebalancing. admin.c recovers from it.
  */
 #include "core/register/lineage.h"

@@ -1,5 +1,5 @@
 /*
- * Runs that check the tolerance which `status` reports (docs/research/simulator.md, "The reported tolerance"). They
+ * Runs that check the tolerance which `status` reports (docs/internals/simulator.md, "The reported tolerance"). They
  * have long outages and hosts that stay full, with audits (audit.h) in between.
  */
 #ifndef SIM_DISASTER_TOLERANCE_H

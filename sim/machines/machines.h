@@ -1,6 +1,6 @@
 /*
- * Runs with machines (docs/research/simulator.md, "Machines and disks"). Hosts share machines and racks, their hardware
- * fails for long times, and they run the automatic rebuild.
+ * Runs with machines (docs/internals/simulator.md, "Machines and disks"). Hosts share machines and racks, their
+ * hardware fails for long times, and they run the automatic rebuild.
  *
  *   machines.c  the layout of the cluster, and the phases of such a run
  *   hardware.c  the faults

@@ -165,7 +165,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
 
 /** The results of one load. `load_ns`, `op_count` and `late_payload_bytes` are its own; all others are common. */
 struct study_report {
-    /* The failed check as named in docs/research/simulator.md, or "". After a failure the figures are invalid. */
+    /* The failed check as named in docs/internals/simulator.md, or "". After a failure the figures are invalid. */
     char broken[40];
     char why[STUDY_WHY_BYTES];
     bool is_canceled;

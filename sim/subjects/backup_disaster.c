@@ -1,5 +1,5 @@
 /*
- * A disaster between the exports and the imports of a run with backups (docs/research/simulator.md, "Backups in a
+ * A disaster between the exports and the imports of a run with backups (docs/internals/simulator.md, "Backups in a
  * disaster").
  *
  *     exports   [copies of the disks]   export   strike   the admin follows `status`   imports

@@ -1,5 +1,5 @@
 /*
- * Runs with backups (docs/research/simulator.md, "Backups"). An operator runs the real export and import beside an
+ * Runs with backups (docs/internals/simulator.md, "Backups"). An operator runs the real export and import beside an
  * application, in two clusters, the *sites*. Each site is a simulated world with its own faults.
  *
  *     origin:  application works ....................... stops   import the chain   read everything

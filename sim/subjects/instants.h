@@ -1,5 +1,5 @@
 /*
- * Consistent exports beside the transactions of sim/subjects/transactions.h (docs/research/simulator.md, "Backups").
+ * Consistent exports beside the transactions of sim/subjects/transactions.h (docs/internals/simulator.md, "Backups").
  * Each export counts as a transaction that reads all keys, so X1 checks it. B7 checks its request keys.
  */
 #ifndef SIM_SUBJECTS_INSTANTS_H

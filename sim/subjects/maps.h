@@ -1,5 +1,5 @@
 /*
- * Runs with a map (docs/research/simulator.md, "The map").
+ * Runs with a map (docs/internals/simulator.md, "The map").
  *
  *   maps.c          the maps that have taken effect, as the disks show them, and P1, P3, P4 and P5
  *   editors.c       the admins who found and edit the map

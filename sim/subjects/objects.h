@@ -1,5 +1,5 @@
 /*
- * Runs with an object pool (docs/research/simulator.md, "Objects").
+ * Runs with an object pool (docs/internals/simulator.md, "Objects").
  *
  *   objects.c        the calls, their faults and their results; O2
  *   object_ledger.c  what has taken effect, as the disks show it; O1, O3, O4 and O5

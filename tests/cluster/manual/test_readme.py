@@ -52,8 +52,8 @@ def without_chance(lines):
         if line.startswith("  holds: "):
             continue  # hosts count a moment after the writes
         for pattern, name in (
-            (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\bp-[0-9a-f]{10}\b", "PLAN"), (r"\blab-[0-9a-f]{8}\b", "CLUSTER"),
-            (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),
+            (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\bp-[0-9a-f]{10}\b", "PLAN"),
+            (r"\b(lab|areg)-[0-9a-f]{8}\b", "CLUSTER"), (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),
             (r"\d+(\.\d+)? ([kKMGT]i?)?B\b", "SIZE"), (r"\d{4}-\d\d-\d\dT[\d:]+(\.\d+)?Z", "TIME"),
             (r"; by \S+@[^\s:]+", "; by SOMEBODY"), (r"\d+ of (its )?\d+ slices, \d+ registers", "SLICES"),
             (r"shard \d+ knows", "shard N knows"), (r"^scrub: .*", "SCRUB"), (r" {2,}", " "),
@@ -261,6 +261,9 @@ class Readme(unittest.TestCase):
         for folder, expected in ("", pages - internals - {"README.md"}), ("internals", internals | {"README.md"}):
             links = re.findall(r"\]\((.*?)\)", (DOCS_DIR / folder / "README.md").read_text())
             self.assertCountEqual([os.path.normpath(os.path.join(folder, link)) for link in links], expected)
+
+    def test_the_page_on_scripts_works(self):
+        self.run_page("use/scripts.md")
 
     def test_the_page_on_objects_works(self):
         self.run_page("use/objects.md")
