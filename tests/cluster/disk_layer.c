@@ -8,10 +8,11 @@
  * Files beside its data directory DIR:
  *
  *   DIR.delay       each flush takes longer by these milliseconds: a number, or a range such as "20-400"
+ *   DIR.dead        while it exists, each flush fails with EIO
  *   DIR.large     * a read of more than 256 KiB waits while a test holds flock(LOCK_EX) on this file
  *   DIR.small     * the same for the other reads
  *   DIR.uncached  * while it exists, a read with RWF_NOWAIT finds nothing in the page cache
- *   DIR.bad       * a read fails with EIO if it includes the offset in this file
+ *   DIR.bad       * a read fails with EIO if it includes the offset in this file; with "all", every read fails
  *   DIR.reads     * if it exists, each read that may wait adds "begin BYTES THREAD" and "end BYTES THREAD"
  */
 #include <errno.h>
@@ -99,6 +100,11 @@ __attribute__((visibility("default"))) int fdatasync(int descriptor)
     const long delay_ms = delay_ms_of(descriptor);
     if (delay_ms > 0)
         usleep((useconds_t)(delay_ms * US_PER_MS));
+    char text[TEXT_BYTES];
+    if (read_beside(descriptor, "dead", text)) {
+        errno = EIO;
+        return -1;
+    }
     return (int)syscall(SYS_fdatasync, descriptor);
 }
 
@@ -134,7 +140,8 @@ static void pass_gate(int descriptor, size_t bytes)
 static bool is_bad(int descriptor, off_t at, size_t bytes)
 {
     char text[TEXT_BYTES];
-    return read_beside(descriptor, "bad", text) && (uint64_t)(strtoll(text, NULL, 10) - at) < bytes;
+    return read_beside(descriptor, "bad", text) &&
+           (strcmp(text, "all") == 0 || (uint64_t)(strtoll(text, NULL, 10) - at) < bytes);
 }
 
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */

@@ -23,10 +23,11 @@ def disk_layer(**variables):
 class Disk:
     """The controls of a host with the layer. A size is "small" or "large"."""
 
-    def __init__(self, data_dir):
+    def __init__(self, data_dir, counts_reads=True):
         self.fragments = data_dir / "fragments"
         self._dir = data_dir
-        self._file("reads").write_text("")
+        if counts_reads:
+            self._file("reads").write_text("")
 
     def _file(self, ending):
         return pathlib.Path(f"{self._dir}.{ending}")
@@ -48,8 +49,18 @@ class Disk:
         """Reads fail at the place where the file has this data."""
         self._file("bad").write_text(str(self.fragments.read_bytes().index(data)))
 
+    def fail_all_reads(self):
+        self._file("bad").write_text("all")
+
+    def fail_flushes(self):
+        self._file("dead").touch()
+
+    def delay_flushes(self, milliseconds):
+        self._file("delay").write_text(milliseconds)
+
     def mend(self):
-        self._file("bad").unlink()
+        for ending in "bad", "dead", "delay":
+            self._file(ending).unlink(missing_ok=True)
 
     def _events(self):
         return [line.split(" ", 2) for line in self._file("reads").read_text().split("\n")[:-1]]

@@ -1,41 +1,42 @@
 """
-Every feature at once on one secured cluster, under faults and changes: no operation fails, all histories are
-linearizable, and nothing grows.
+Every feature at once on a secured cluster of three machines with three disks each, under faults and changes: no
+operation fails, all histories are linearizable, and nothing grows.
 
 The test goes in rounds. Each has new loads, a change and a fault at the same time, and then the checks and the
 collection of garbage. Every few minutes, the cluster rests and is measured. The test runs for twice AREG_TEST_SECONDS,
 so for two hours in scripts/test.sh --soak.
 """
 
-import concurrent.futures
 import contextlib
 import itertools
 import shutil
 import statistics
 import sys
-import threading
 import time
 import unittest
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import harness
-import s3_harness
+import slow_disks
+from faults.application import PATIENCE_S, Application
 from faults.test_torture import size_of
 from harness import must
 from library import areg
 
 CODE = "ec:3+2"
-OTHER_CODES = "rs:5,3", "repl:3", "ec:2+1", "ec:4+2"  # each tolerates one failure or more
-POOLS = "default", "plain", "objects"
-LASTING = "s1", "s2"  # They never restart, so a leak adds up.
-MORTAL = "s3", "s4", "s5", "s6"
-PATIENCE_S = 120
+CODES_FOR_MACHINES = "repl:3", "ec:2+1", "ec:4+2"  # each tolerates the loss of a machine
+OTHER_CODES = "rs:5,3", *CODES_FOR_MACHINES
+POOLS = "default", "plain", "objects", "users"
+MACHINES = ("s1", "s4", "s7"), ("s2", "s5", "s8"), ("s3", "s6", "s9")  # as areg-lab up --machines names them
+LASTING = MACHINES[0][:2]  # They never restart, so a leak adds up.
+HOSTS = tuple(sorted(itertools.chain(*MACHINES)))
+MORTAL = tuple(host for host in HOSTS if host not in LASTING)
+SLOW_MS = "20-400"  # for each flush
 GROWTH_MAX = 1.1
 JUDGED_SECONDS_MIN = 1800  # of each half. In a shorter one, caches and tables are still filling.
 LOAD_S = 180  # between two rests
 REST_S = 22  # In this time, idle processes return their free memory, and hosts their free disk blocks.
 AT_REST = [f"memory of {name}" for name in (*LASTING, "gateway")]  # Like the disks. All else: after each round.
-ACCOUNTS = [f"app/account/{number}" for number in range(5)]
 LOG_COUNT = 2
 
 # The name, the mix, and the flags of each load.
@@ -49,104 +50,18 @@ LOADS = (
 )
 
 
-class Application:
-    """Lives through all rounds, with a limited key and encrypted values, and knows what the cluster must hold."""
-
-    def __init__(self, test: unittest.TestCase, stack: contextlib.ExitStack, cluster: harness.Cluster) -> None:
-        self.equal = test.assertEqual
-        self.chance = harness.seeded_random()
-        limited = harness.admit(cluster, "app", "write", "--prefix", "app/")
-        self.values = str(cluster.dir / "app.values")
-        must(cluster.reconfig("keygen", "--values", self.values))
-        self.client = stack.enter_context(areg.Client(limited.seeds, timeout=PATIENCE_S, values=self.values))
-        for account in ACCOUNTS:
-            self.client[account] = b"100"
-        self.events = stack.enter_context(self.client.watch("app/watched"))
-        self.log = self.client.log("app/log")
-        self.queue = self.client.queue("app/jobs", lease=10 * PATIENCE_S, long=True)
-        self.step_count = 0
-        self.logged: list[bytes] = []
-
-        users = s3_harness.Users(cluster.dir / "s3-users.conf", {"alice": ["--create-buckets"]})
-        self.gateway = stack.enter_context(s3_harness.Gateway(cluster, users, "--timeout", f"{PATIENCE_S}s"))
-        self.s3 = self.gateway.client()
-        self.s3.put("bucket").expect()
-        self.s3.put("bucket", s3_harness.lifecycle(("old/", 1)), {"lifecycle": ""}).expect()
-        self.files = {f"bucket/{number}": self.chance.randbytes(300_000) for number in range(20)}
-        for path, data in self.files.items():
-            self.s3.put(path, data).expect()
-
-    def step(self) -> None:
-        self.step_count += 1
-        word = b"%d" % self.step_count
-        payer, payee = self.chance.sample(ACCOUNTS, 2)
-
-        def pay(txn: areg.Transaction) -> None:
-            txn[payer], txn[payee] = b"%d" % (int(txn[payer]) - 1), b"%d" % (int(txn[payee]) + 1)
-            txn.push("app/jobs", word, long=True)
-
-        self.client.transact(pay)
-        with self.queue.take() as job:
-            self.equal(job.data, word)
-        with self.client.lock("app/lock", lease=10 * PATIENCE_S) as lock:
-            self.client.fenced_put("app/fenced", word, token=lock.token)
-        self.equal(self.client.increment("app/count"), self.step_count)
-        self.client.put(f"app/expiring/{self.step_count}", word, ttl=1)
-        self.log.append(word)
-        self.logged.append(word)
-        self.client["app/watched"] = word
-        next(event for event in self.events if event.value == word)
-
-        path, other = self.chance.sample(sorted(self.files), 2)
-        data = self.files[path] = self.chance.randbytes(300_000)
-        (self.s3.put(path, data) if self.step_count % 2 else self.s3.put_parts(path, {1: data})).expect()
-        assert self.s3.get(other).expect().body == self.files[other], other
-
-    def check(self, client: areg.Client) -> None:
-        self.equal(sum(map(int, client.get_many(ACCOUNTS))), 100 * len(ACCOUNTS))
-        self.equal(client.increment("app/count", 0), self.step_count)
-        self.equal([record.data for record in client.log("app/log").read()][-len(self.logged):], self.logged)
-
-    def check_and_trim(self) -> None:
-        self.check(self.client)
-        self.equal([path for path, data in self.files.items() if self.s3.get(path).expect().body != data], [])
-        harness.wait_until(lambda: not list(self.client.list_keys("app/expiring/")), PATIENCE_S, "all keys expire")
-        self.log.trim(self.log.append(b"trimmed"))
-        self.logged = [b"trimmed"]
-
-    @contextlib.contextmanager
-    def running(self) -> Iterator[Callable[[], None]]:
-        """Yields a function that waits for a whole further step."""
-        is_over = threading.Event()
-
-        def run() -> None:
-            while not is_over.is_set():
-                self.step()
-
-        with concurrent.futures.ThreadPoolExecutor(1) as threads:
-            future = threads.submit(run)
-
-            def wait_for_progress() -> None:
-                count = self.step_count + 2
-                harness.wait_until(lambda: self.step_count >= count or future.done(), PATIENCE_S, "a step")
-                if future.done():
-                    future.result()
-
-            try:
-                yield wait_for_progress
-            finally:
-                is_over.set()
-            future.result()
-
-
 class Everything(unittest.TestCase):
     def begin(self, stack: contextlib.ExitStack) -> None:
         self.chance = harness.seeded_random()
-        self.cluster = stack.enter_context(harness.Cluster(6, CODE, "everything", secure=True, spare=False, shards=4,
-                                                           transactional=True, objects=True, metrics=True))
+        cluster = harness.Cluster(len(HOSTS), CODE, "everything", secure=True, spare=False, machines=len(MACHINES),
+                                  shards=4, transactional=True, objects=True, metrics=True)
+        with slow_disks.disk_layer():
+            self.cluster = stack.enter_context(cluster)
+        self.disks = {host: slow_disks.Disk(cluster.dir / host, counts_reads=False) for host in HOSTS}
         self.admin("pool", "create", "plain", "--plain", "--code", CODE, "--shards", 4)
-        self.application = Application(self, stack, self.cluster)
-        changes, faults = (self.recode, self.drain, self.back_up), (self.kill, self.pause, self.lose_disk)
+        self.application = Application(self, stack, self.cluster, CODE)
+        changes = self.recode, self.drain, self.back_up
+        faults = self.kill, self.kill_machine, self.pause, self.lose_disk, self.slow_disk, self.dying_disk
         pairs = list(itertools.product(changes, faults))
         self.pairs = itertools.cycle(self.chance.sample(pairs, len(pairs)))
         self.backups = self.cluster.dir / "backups"
@@ -158,18 +73,28 @@ class Everything(unittest.TestCase):
     def await_health(self) -> None:
         harness.wait_until(lambda: self.cluster.reconfig("status").returncode == 0, PATIENCE_S, "a healthy cluster")
 
+    def start_hosts(self, *hosts: str) -> None:
+        with slow_disks.disk_layer():
+            self.cluster.start_hosts(*hosts)
+
+    def wait_for_progress(self) -> None:
+        for load in self.loads:
+            load.wait_for_progress(PATIENCE_S)
+        self.wait_for_application()
+
     # Each change goes on in the hosts while the fault happens, and is taken back afterwards.
 
     @contextlib.contextmanager
     def recode(self) -> Iterator[None]:
         pool = self.chance.choice(POOLS)
-        self.admin("pool", "set", pool, "--code", self.chance.choice(OTHER_CODES), "--no-wait")
+        codes = CODES_FOR_MACHINES if self.fault == self.kill_machine else OTHER_CODES
+        self.admin("pool", "set", pool, "--code", self.chance.choice(codes), "--no-wait")
         yield
         self.admin("pool", "set", pool, "--code", CODE)
 
     @contextlib.contextmanager
     def drain(self) -> Iterator[None]:
-        host = self.chance.choice(LASTING + MORTAL)
+        host = self.chance.choice(HOSTS)
         self.admin("host", "set", host, "--weight", 0, "--no-wait")
         yield
         self.admin("host", "set", host, "--weight", 1000)
@@ -186,11 +111,18 @@ class Everything(unittest.TestCase):
         hosts = self.chance.sample(MORTAL, host_count)
         self.cluster.kill(*hosts)
         yield
-        self.cluster.start_hosts(*hosts)
+        self.start_hosts(*hosts)
+
+    @contextlib.contextmanager
+    def kill_machine(self, _: int) -> Iterator[None]:
+        hosts = self.chance.choice(MACHINES[1:])
+        self.cluster.kill(*hosts)
+        yield
+        self.start_hosts(*hosts)
 
     @contextlib.contextmanager
     def pause(self, host_count: int) -> Iterator[None]:
-        hosts = self.chance.sample(LASTING + MORTAL, host_count)
+        hosts = self.chance.sample(HOSTS, host_count)
         self.cluster.pause(*hosts)
         yield
         self.cluster.resume(*hosts)
@@ -199,28 +131,53 @@ class Everything(unittest.TestCase):
     def lose_disk(self, host_count: int) -> Iterator[None]:
         hosts = self.chance.sample(MORTAL, host_count)
         self.cluster.kill(*hosts)
+        yield
+        self.swap_disks(hosts)
+
+    def swap_disks(self, hosts: list[str]) -> None:
         for host in hosts:
             shutil.rmtree(self.cluster.dir / host)
-        yield
-        self.cluster.start_hosts(*hosts)
+            self.disks[host].mend()
+        self.start_hosts(*hosts)
         self.admin("host", "add", *(f"{host}@{self.cluster.addresses[host]}" for host in hosts))
 
+    @contextlib.contextmanager
+    def slow_disk(self, host_count: int) -> Iterator[None]:
+        disks = [self.disks[host] for host in self.chance.sample(HOSTS, host_count)]
+        for disk in disks:
+            disk.delay_flushes(SLOW_MS)
+        yield
+        for disk in disks:
+            disk.mend()
+
+    @contextlib.contextmanager
+    def dying_disk(self, host_count: int) -> Iterator[None]:
+        """First it is slow, then it cannot read, and then it cannot write."""
+        hosts = self.chance.sample(MORTAL, host_count)
+        for decay in (lambda disk: disk.delay_flushes(SLOW_MS)), slow_disks.Disk.fail_all_reads:
+            for host in hosts:
+                decay(self.disks[host])
+            self.wait_for_progress()
+        for host in hosts:
+            self.disks[host].fail_flushes()
+        yield
+        self.cluster.kill(*hosts)  # Each has exited, unless it had nothing to write.
+        self.swap_disks(hosts)
+
     def run_round(self) -> None:
-        loads = [harness.Load(self.cluster, ["--prefix", f"{name}/", *flags], 1, ["--timeout", f"{PATIENCE_S}s"],
-                              mix=mix, name=name, bin_dirs=[harness.BIN_DIR] * (2 if mix in "ft" else 1),
-                              start_seconds_max=PATIENCE_S)
-                 for name, mix, flags in LOADS]
-        change, fault = next(self.pairs)
+        self.loads = [harness.Load(self.cluster, ["--prefix", f"{name}/", *flags], 1, ["--timeout", f"{PATIENCE_S}s"],
+                                   mix=mix, name=name, bin_dirs=[harness.BIN_DIR] * (2 if mix in "ft" else 1),
+                                   start_seconds_max=PATIENCE_S)
+                      for name, mix, flags in LOADS]
+        change, self.fault = next(self.pairs)
         host_count = 1 if change == self.recode else 2
-        print(time.strftime("%T"), change.__name__, fault.__name__, host_count, file=sys.stderr)
-        with self.application.running() as wait_for_application:
-            with change(), fault(host_count):
-                for load in loads:
-                    load.wait_for_progress(PATIENCE_S)
-                wait_for_application()
+        print(time.strftime("%T"), change.__name__, self.fault.__name__, host_count, file=sys.stderr)
+        with self.application.running() as self.wait_for_application:
+            with change(), self.fault(host_count):
+                self.wait_for_progress()
             self.await_health()
-            wait_for_application()
-        for load in loads:
+            self.wait_for_application()
+        for load in self.loads:
             load.end()
         self.application.check_and_trim()
 
@@ -257,6 +214,8 @@ class Everything(unittest.TestCase):
             must(other.reconfig("restore", self.backups, "--code", "ec:2+1", "--yes", seconds_max=PATIENCE_S))
             with areg.Client(other.seeds, timeout=PATIENCE_S, values=self.application.values) as client:
                 self.application.check(client)
+            with areg.Client(other.seeds, timeout=PATIENCE_S) as client:
+                self.application.api.check(client)
 
     def run_half(self, seconds: float) -> dict[str, int]:
         """Returns the largest sizes, but the median for the disks: the values have random sizes."""
