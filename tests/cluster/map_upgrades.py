@@ -34,10 +34,10 @@ class Application:
     def gateway(self, bin_dir):
         return s3_harness.Gateway(self.cluster, self.users, bin_dir=bin_dir)
 
-    def create_pools(self, bin_dir):
+    def create_pools(self, bin_dir, code):
         programs = self.cluster.with_programs(bin_dir)
-        must(programs.reconfig("pool", "create", "orders", "--code", "rs:5,3", "--shards", 2))
-        must(programs.reconfig("pool", "create", "objects", "--objects", "--code", "rs:5,3", "--shards", 2))
+        must(programs.reconfig("pool", "create", "orders", "--code", code, "--shards", 2))
+        must(programs.reconfig("pool", "create", "objects", "--objects", "--code", code, "--shards", 2))
         must(programs.areg("put", "--pool", "orders", "--stdin", stdin=b"".join(key + b"\tv\n" for key in LONG_KEYS)))
         with self.gateway(bin_dir) as gateway:
             gateway.client().put("bucket").expect()
@@ -75,10 +75,10 @@ class Application:
 
 class WithMap(upgrades.Upgrades):
     @contextlib.contextmanager
-    def old_application(self, **options):
-        with self.old_cluster(name="upgrade-map", shards=2, **options) as cluster:
+    def old_application(self, code="rs:5,3", **options):
+        with self.old_cluster(code=code, name="upgrade-map", shards=2, **options) as cluster:
             application = Application(self, cluster)
-            application.create_pools(self.old)
+            application.create_pools(self.old, code)
             application.write(self.old)
             yield cluster, application
 

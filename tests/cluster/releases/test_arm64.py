@@ -47,7 +47,7 @@ class Mixed(unittest.TestCase):
         cluster = self.enterContext(harness.Cluster(name="mixed", bin_dir=self.installed, secure=True, shards=2))
         arm, native = (cluster.with_programs(bin_dir) for bin_dir in both)
         application = Application(self, cluster)
-        application.create_pools(harness.BIN_DIR)
+        application.create_pools(harness.BIN_DIR, "rs:5,3")
         application.write(harness.BIN_DIR)
         self.move(cluster, self.arm, "s1", "s2", "s4")
         flags = "--timeout", "60s"

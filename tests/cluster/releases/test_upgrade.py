@@ -1,7 +1,9 @@
 """Upgrades from release 0.3.0, the neighbour of this one."""
 
+import concurrent.futures
 import itertools
 import shutil
+import threading
 import unittest
 
 import harness
@@ -49,6 +51,46 @@ class Upgrade(WithMap, unittest.TestCase):
 
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
         self.upgrade_with_a_map(secure=True)
+
+    @harness.slow
+    def test_an_ec_cluster_loses_nothing_while_it_is_upgraded_beside_transactions_queues_objects_and_s3(self):
+        """By the steps of the manual, which also lead back."""
+        releases = self.old, harness.BIN_DIR
+        is_over = threading.Event()
+
+        def write():
+            while not is_over.is_set():
+                for bin_dir in releases:
+                    application.write(bin_dir)
+
+        def wait_for_writes():
+            count = len(application.records) + len(releases) + 1
+            harness.wait_until(lambda: len(application.records) >= count or writer.done(), 120, "both releases write")
+
+        with self.old_application("ec:3+2", secure=True, transactional=True) as (cluster, application):
+            admin = cluster.with_programs(harness.BIN_DIR)
+            loads = start_loads(cluster, releases)
+            must(admin.areg("export", "--consistent", "-o", cluster.dir / "before-upgrade.areg"))
+            with concurrent.futures.ThreadPoolExecutor(1) as threads:
+                writer = threads.submit(write)
+                try:
+                    for bin_dir, host in itertools.product((harness.BIN_DIR, self.old, harness.BIN_DIR), cluster.ids):
+                        harness.wait_until(lambda: admin.reconfig("ok-to-stop", host).returncode == 0, 60, "ok to stop")
+                        cluster.stop(host)
+                        wait_for_writes()
+                        self.install(bin_dir)
+                        cluster.start_hosts(host)
+                        await_health(admin)
+                finally:
+                    is_over.set()
+            writer.result()
+            for load in loads:
+                load.wait_for_progress()
+                load.end()
+            self.assert_undamaged(cluster)
+            cluster.kill("s1", "s4")
+            for reader in releases:
+                application.check(reader)
 
     def upgrade_without_a_map(self, secure):
         with self.old_cluster(name="upgrade", secure=secure) as cluster:
