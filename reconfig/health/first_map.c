@@ -306,7 +306,8 @@ enum areg_error first_map_find_delay(struct inquiry *inquiry, const struct clust
 {
     const struct map *map = view->shards.map;
     *delay = (struct first_map_delay){.can_be_skipped = view->shards.unknown_count == 0};
-    if (!is_due(view, &delay->rebuild_after_s))
+    delay->is_due = is_due(view, &delay->rebuild_after_s);
+    if (!delay->is_due)
         return AREG_OK;
     struct host_asked *spares = calloc(map->host_count, sizeof *spares);
     if (!spares)

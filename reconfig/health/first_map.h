@@ -40,6 +40,7 @@ bool first_map_step(struct inquiry *inquiry, uint32_t rebuild_after_s, char news
 
 /** What keeps the hosts from making the first map. */
 struct first_map_delay {
+    bool is_due;              /* the hosts have not made it yet */
     struct host_set missing;  /* by position in the view's map: they do not answer; empty: there is no delay */
     uint64_t rebuild_after_s; /* that is still to be set; 0: none */
     bool can_be_skipped;      /* all shards have a quorum, so an admin can edit the map */

@@ -37,7 +37,7 @@ void status_print_security(FILE *to, const struct cluster_status *status)
                 "reaches them\n",
                 status->adrift[i].text);
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
-        if (view_is_spare_host(view, i))
+        if (cluster_status_is_spare_host(status, i))
             fprintf(
                 to,
                 "  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
@@ -56,7 +56,7 @@ static void print_security_json(struct json_writer *json, const struct cluster_s
     json_end_array(json);
     json_begin_array(json, "listed_non_members");
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
-        if (view_is_spare_host(view, i))
+        if (cluster_status_is_spare_host(status, i))
             json_string(json, NULL, view->list->records[i].name);
     json_end_array(json);
     json_end_object(json);

@@ -47,8 +47,9 @@ static void find_drift(const struct admin *admin, struct cluster_status *status)
     }
 }
 
-bool view_is_spare_host(const struct cluster_view *view, unsigned index)
+bool cluster_status_is_spare_host(const struct cluster_status *status, unsigned index)
 {
+    const struct cluster_view *view = &status->view;
     const struct allow_record *records = view->list->records;
     struct host_id id;
     if (records[index].is_removed || records[index].grant.role != ROLE_HOST || view->shards.unknown_count > 0)
@@ -58,6 +59,8 @@ bool view_is_spare_host(const struct cluster_view *view, unsigned index)
             strcmp(records[i].name, records[index].name) == 0)
             return false;
     if (!host_id_parse(records[index].name, &id) || awaited_hosts_have(view, &id))
+        return false;
+    if (status->first_map.is_due && map_host_index(view->shards.map, &id) >= 0)
         return false;
     const struct host_asked *host = hosts_find(view->hosts, view->host_count, &id);
     return !host || (host->membership_count == 0 && !view_find_in_map(view, host));

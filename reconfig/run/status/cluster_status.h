@@ -30,8 +30,10 @@ enum exit_code cluster_status_take(struct admin *admin, struct cluster_status *s
 
 /** The host's entry in the founded map, or NULL. */
 const struct map_host *view_find_in_map(const struct cluster_view *view, const struct host_asked *host);
-/** Whether this record of `view->list` is the first host key with its name, and no member or awaited host has that
- * name. */
-bool view_is_spare_host(const struct cluster_view *view, unsigned index);
+/**
+ * Whether this record of the view's list is the first host key with its name, and that host is neither a member nor
+ * expected: as an awaited host, or for the first map.
+ */
+bool cluster_status_is_spare_host(const struct cluster_status *status, unsigned index);
 
 #endif

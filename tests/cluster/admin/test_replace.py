@@ -140,6 +140,7 @@ class Disks(Site):
         self.start(*self.folders(3, 4, 5))
         self.await_health(lambda status: status["first_map_waits_for"] == ["s6"])
         self.assertRegex(self.run_command("status"), "waits for the start of s6 .* no automatic rebuild")
+        self.assertNotIn("allow del", self.run_command("status"), "the first map will take these hosts")
 
     @harness.slow
     def test_the_advice_of_status_turns_the_rebuild_on_also_without_the_first_host(self):
