@@ -21,6 +21,8 @@ string(REPLACE "RuntimeDirectory=areg" "RuntimeDirectory=areg-%i" text "${text}"
 string(REPLACE "systemctl edit aregd" "systemctl edit aregd@" text "${text}")
 # Only root can write on a new file system. mkdir leaves an existing directory or link as it is.
 string(REPLACE "ExecStart=" [=[
+# The host must pass the folder above its own, too. "scp -r" may have created it for root alone.
+ExecStartPre=-+/usr/bin/find /etc/areg -maxdepth 0 ! -perm /go=x -exec chgrp ${USER} {} + -exec chmod g+x {} +
 # A new disk gets its data directory, if it is mounted.
 ExecStartPre=-+/bin/sh -c 'disk=$$(sed -n "s/^storage.*mount = .//; T; s/.;.*//p" /etc/areg/%i/aregd.conf); \
     ! mountpoint -q "$$disk" || [ -e "$$disk/areg" ] || { mkdir -m 700 "$$disk/areg" && chown -h areg: "$$disk/areg"; }'

@@ -226,6 +226,7 @@ class Packages(unittest.TestCase):
     def add_and_remove_two_disks(self) -> None:
         """Their hosts keep running."""
         machine, addresses = self.hosts[3], {"s6": 7601, "s7": 7602}
+        machine.must("chown root: /etc/areg; chmod 700 /etc/areg")  # as if scp -r had created it
         for name, port in addresses.items():
             self.admin.must(f"areg-reconfig init-host {name}@{machine.address}:{port} --disks /srv/{name} -o ~/setup")
             shutil.copytree(self.admin.root / "root/setup" / name, machine.root / "etc/areg" / name)
