@@ -459,7 +459,8 @@ static enum areg_error load_root(struct loading *loading, const config_setting_t
 {
     static const char *const names[] = {"title", "question",     "backend", "cluster",      "workload", "scale",
                                         "sweep", "events",       "repeats", "repeats_full", "checks",   "bounds",
-                                        "plots", "switched_off", "groups",  "targets",      "testbed",  NULL};
+                                        "plots", "switched_off", "groups",  "targets",      "testbed",  "window",
+                                        NULL};
     struct experiment *experiment = loading->experiment;
     settings_defaults(&experiment->defaults);
     enum areg_error error = conf_check_names(root, names, loading->why);
@@ -477,6 +478,8 @@ static enum areg_error load_root(struct loading *loading, const config_setting_t
         error = load_groups(loading, config_setting_get_member(root, "groups"));
     if (!error && config_setting_get_member(root, "switched_off"))
         error = load_setting(loading, config_setting_get_member(root, "switched_off"), "");
+    if (!error && config_setting_get_member(root, "window"))
+        error = load_setting(loading, config_setting_get_member(root, "window"), "");
     if (!error)
         error = events_load(root, &experiment->defaults, loading->why);
     if (!error)

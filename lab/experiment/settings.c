@@ -104,6 +104,7 @@ static const struct setting settings[] = {
     {"scale.slow_per_mille", SETTING_UNSIGNED, AT(scale.slow_per_mille), 0, 1000},
     {"scale.slow_factor", SETTING_UNSIGNED, AT(scale.slow_factor), 1, 1000000},
     {"switched_off", SETTING_TEXT, AT(switched_off), 0, 0},
+    {"window", SETTING_DURATION, AT(window_ns), 1000000, UINT64_C(3600) * SECOND},
     {"events", SETTING_UNSIGNED, AT(event_count), 0, TRIAL_EVENT_MAX},
 };
 
@@ -527,6 +528,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
         return why_fail(why, AREG_EINVAL, "cluster.disk needs cluster.sync = true");
     if (trial->slow_disk_ns > 0 && (trial->backend != EXPERIMENT_SIM || !trial->syncs))
         return why_fail(why, AREG_EINVAL, "cluster.slow_disk needs the simulator, and cluster.sync = true");
+    if (trial->duration_ns != UINT64_MAX && trial->duration_ns / trial_window_ns(trial) >= TRIAL_WINDOW_MAX)
+        return why_fail(why, AREG_EINVAL, "window is too short: a run must have fewer than %d", TRIAL_WINDOW_MAX);
     enum areg_error error = validate_pool(trial, why);
     if (!error)
         error = validate_objects(trial, why);

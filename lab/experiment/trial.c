@@ -73,15 +73,17 @@ unsigned trial_load_count(const struct trial *trial)
     return trial->group_count > 0 ? trial->group_count : 1;
 }
 
-uint64_t trial_window_ns(uint64_t duration_ns)
+uint64_t trial_window_ns(const struct trial *trial)
 {
     enum { WINDOW_AIM = 200 };
     static const unsigned steps[] = {1, 2, 5};
-    if (duration_ns == UINT64_MAX)
+    if (trial->window_ns > 0)
+        return trial->window_ns;
+    if (trial->duration_ns == UINT64_MAX)
         return UINT64_C(100) * MS;
     for (uint64_t unit_ns = MS;; unit_ns *= 10)
         for (unsigned i = 0; i < 3; i++)
-            if (steps[i] * unit_ns * WINDOW_AIM >= duration_ns)
+            if (steps[i] * unit_ns * WINDOW_AIM >= trial->duration_ns)
                 return steps[i] * unit_ns;
 }
 

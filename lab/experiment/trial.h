@@ -76,6 +76,7 @@ struct trial {
     char distribution[TRIAL_NAME_BYTES]; /* as for --dist */
     uint64_t rate_hz;                    /* 0: closed loop */
     uint64_t duration_ns;
+    uint64_t window_ns;               /* of the timeline; 0: see trial_window_ns() */
     uint64_t op_count_max;            /* UINT64_MAX: no limit */
     char functions[TRIAL_NAME_BYTES]; /* "single" or "transactions": requests of two; "chains"; "": none */
     unsigned crash_percent;           /* of these requests */
@@ -166,8 +167,8 @@ enum pool_kind trial_pool_kind(const struct trial *trial);
 struct load_options trial_load_options(const struct trial *trial);
 /** The number of groups, or 1. */
 unsigned trial_load_count(const struct trial *trial);
-/** The shortest window of 1, 2, 5, 10, ... ms that gives at most 200 windows. */
-uint64_t trial_window_ns(uint64_t duration_ns);
+/** The trial's own window, or else the shortest one of 1, 2, 5, 10, ... ms that gives at most 200 windows. */
+uint64_t trial_window_ns(const struct trial *trial);
 void measurement_fini(struct measurement *result);
 
 #endif

@@ -266,7 +266,7 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
     struct study_options *options = calloc(count, sizeof *options);
     CHECK(options != NULL);
     for (unsigned i = 0; i < count; i++) {
-        result[i] = (struct measurement){.window_ns = trial_window_ns(trial->duration_ns)};
+        result[i] = (struct measurement){.window_ns = trial_window_ns(trial)};
         runs[i] = (struct sim_trial){.trial = &trial[i], .result = &result[i], .interrupt_fd = interrupt_fd};
         spell_out(&trial[i], &options[i]);
     }

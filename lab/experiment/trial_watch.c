@@ -146,7 +146,7 @@ enum areg_error trial_watch_create(struct trial_watch **created, struct fleet *f
 
 uint64_t trial_watch_window_ns(const struct trial *trial)
 {
-    return u64_max(trial_window_ns(trial->duration_ns), WINDOW_MS_MIN * MS);
+    return u64_max(trial_window_ns(trial), WINDOW_MS_MIN * MS);
 }
 
 enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial *trial, struct measurement *results)

@@ -309,6 +309,7 @@ class Mistakes(unittest.TestCase):
                 (head + load + 'events = ( { at = "1s"; do = "reconfigure"; words = "recod rs:3,1"; } );\n', "recode"),
                 (head + load + 'checks = [ "linearisable" ];\n', 'mean "linearizable"?'),
                 (head + load + 'checks = "linearizable";\n', '"checks" must be an array [ "linearizable" ]'),
+                (head + 'workload: { readers = 1; run = "10s"; };\nwindow = "1ms";\n', "window is too short"),
                 (head + load + 'switched_off = "confirm";\n', "only the simulator"),
                 (head + load + 'backend = "sim";\nswitched_off = "confrim";\n', '"confrim"'),
                 (head + load + 'backend = "sim";\nworkload2: {};\n', "FILE:4: unknown setting"),

@@ -109,6 +109,13 @@ class Experiments(unittest.TestCase):
         harness.must(self.run_file(text))
         return rows(self.dir / "run/points.csv")
 
+    def test_the_timeline_has_the_windows_that_the_file_asks_for(self):
+        for backend in "sim", "local":
+            text = f'backend = "{backend}"; window = "400ms"; workload : {{ readers = 1; rate = 100; run = "1s"; }};'
+            harness.must(self.run_file(text, name=backend))
+            self.assertEqual([row["time_s"] for row in rows(self.dir / backend / "timeline.csv")][:3],
+                             ["0", "0.4", "0.8"])
+
     def test_targets_are_met_or_missed_and_are_judged_once(self):
         text = SIMULATED + """targets = (
             { where = "op=write code=rs:5,3"; wants = "sent_values_per_op<1"; times = "op=write k<3"; },
