@@ -14,7 +14,7 @@ static const struct program program = {
         "\nFor the flags of a command: areg-s3 COMMAND --help. The cluster and its keys are found as by areg.\n\n"
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 no such user, 5 the user exists, 7 access denied\n\n"
         "examples:\n"
-        "  areg-reconfig pool create s3 --objects --code rs:5,3\n"
+        "  areg-reconfig pool create s3 --objects --code ec:3+2\n"
         "  areg-s3 user add alice --users users.conf --create-buckets\n"
         "  areg-s3 serve --pool s3 --users users.conf\n",
     .timeout_help = "give up on a step after TIME: 5s, or milliseconds",

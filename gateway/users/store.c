@@ -32,7 +32,8 @@ bool user_place_open(const struct call *call, struct user_place place, struct ar
     sealed.hint = NULL;
     if (!place.key_path || !place.key_path[0] || !place.pool[0]) {
         *code = call_fail_usage(call, "%s",
-                                place.pool[0] ? "give --users-key FILE; to make one: areg-reconfig keygen --values FILE"
+                                place.pool[0] ? "give --users-key FILE, such as gateway/users.secret from init. If the "
+                                                "cluster has no users yet, make one: areg-reconfig keygen --values FILE"
                                               : "--users-pool needs the name of a pool");
         return false;
     }

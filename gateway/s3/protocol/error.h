@@ -40,7 +40,7 @@
     ROW(FILE_TOO_LARGE, 400, "EntityTooLarge", "The file is larger than the form's policy allows, or than 5 GiB.") \
     ROW(NO_ACLS, 400, "AccessControlListNotSupported", "The bucket has BucketOwnerEnforced; use its policy.") \
     ROW(ACL_IN_USE, 400, "InvalidBucketAclWithObjectOwnership", "BucketOwnerEnforced needs the ACL private.") \
-    ROW(DENIED, 403, "AccessDenied", "This user has no permission for that; see areg-s3 user list.") \
+    ROW(DENIED, 403, "AccessDenied", "This user has no permission for that; an admin can grant it.") \
     ROW(ONLY_APPENDS, 403, "AccessDenied", "The key exists, and this user may only create new ones.") \
     ROW(FORM_DENIED, 403, "AccessDenied", "The form's policy does not allow this upload.") \
     ROW(CORS_DENIED, 403, "AccessForbidden", "No CORS rule of the bucket allows this origin, method and headers.") \

@@ -48,7 +48,7 @@ static const struct program program = {
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg-reconfig status\n"
         "  areg-reconfig plan host add s6@tcp://127.0.0.1:7606\n"
-        "  areg-reconfig apply recode rs:5,3 -m \"half of the disks\"\n"
+        "  areg-reconfig pool set default --code ec:3+2 -m \"a third of the space\"\n"
         "  areg-reconfig ok-to-stop s3 && systemctl restart aregd\n",
     .timeout_help = "give up after TIME without progress: 5s, or milliseconds",
     .timeout_default = "5000",

@@ -124,9 +124,6 @@ enum exit_code founding_run(const struct admin *admin, const struct map *forecas
         return admin_fail_with(admin, exit_code_of(found.error),
                                "the map was not founded, or only in part: %s; no data was moved; repeat the command",
                                found.detail);
-    if (found.is_written)
-        admin_say(admin, "the cluster has a map now; an areg-reconfig from before release 0.2.0 "
-                         "can change nothing, and sees only the pools of the cluster file");
     return EXIT_CODE_OK;
 }
 
