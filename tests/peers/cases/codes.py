@@ -1,9 +1,12 @@
-"""The code ec, beside rs with the same fragments."""
+"""The code ec: beside rs with the same fragments, and while hosts fail."""
 
+import json
+import subprocess
 import time
 
-from clusters import Cluster, all_fresh
-from comparison import Comparison, key_count_for
+from cases.transactions import POOL
+from clusters import Cluster, Point, all_fresh, run
+from comparison import Comparison, column, key_count_for
 
 MIB = 1 << 20
 DOWN = "s2,s4"
@@ -34,6 +37,34 @@ def case_ec(bench: Comparison) -> None:
             if outstanding > 1:
                 results = bench.load({"down": degraded, "all up": clusters["ec"]}, "put", size, key_count, "-c", 16)
                 bench.add_sides(f"put {case}, 16 outstanding, two down", "per second", "ops_s", results, at_least=0.5)
+
+
+def case_failure(bench: Comparison) -> None:
+    """a client of ec:3+2 with 500 operations a second, while a host is killed or freezes: its slowest operations"""
+    client = "--json", "--mix", "a", "--value", 256, "--keys", 200, "--clients", 1, "--rate", 500, "--depth", 256
+    seconds = bench.options.seconds
+
+    def measure(actions: tuple[str, str] | None) -> Point:
+        command = cluster.lab("bench", *client, "--no-fill", "--run", f"{round(4000 * seconds)}ms")
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as load:
+            time.sleep(seconds)
+            if actions:
+                cluster.set_hosts("s2", actions[0])
+            report = json.loads(load.communicate()[0])
+        if actions:
+            cluster.set_hosts("s2", actions[1])
+        cluster.settle()
+        point = {"failed": sum(report[kind]["failed"] + report[kind]["unknown"] for kind in ("read", "write"))}
+        return point | {f"{kind} {name} ms": report[kind][f"{name}_ns"] / 1e6
+                        for kind in ("read", "write") for name in ("p50", "max")}
+
+    faults = {"no failure": None, "a host is killed": ("kill", "start"), "a host freezes": ("pause", "resume")}
+    with bench.areg("failure", CODE="ec:3+2", HOSTS="5", UP=POOL).fresh() as cluster:
+        run(*cluster.lab("bench", *client, "--ops", 1))
+        for fault, rounds in bench.in_turns(faults, measure).items():
+            for name in sorted(rounds[0].keys() - {"failed"}):
+                bench.add(fault, name, column(rounds, name))
+            bench.add(fault, "failed operations", [sum(column(rounds, "failed"))], at_most=0)
 
 
 def disk_mib(cluster: Cluster) -> float:
