@@ -88,6 +88,17 @@ static void print_latencies(const struct finished_trial *finished, FILE *to)
     }
 }
 
+/* The window in which the load ends is shorter, or longer if it is the last possible one. */
+static double seconds_of_window(const struct finished_trial *finished, unsigned index)
+{
+    const struct measurement *measured = finished->measurement;
+    const double window_s = (double)measured->window_ns / 1e9;
+    const double duration_s = (double)finished->trial->duration_ns / 1e9;
+    const double left_s = (measured->seconds < duration_s ? measured->seconds : duration_s) - index * window_s;
+    const bool is_end = left_s < window_s || index == TRIAL_WINDOW_MAX - 1;
+    return is_end && left_s > 1e-6 ? left_s : window_s;
+}
+
 static void print_timeline(const struct finished_trial *finished, FILE *to)
 {
     const struct measurement *measured = finished->measurement;
@@ -99,7 +110,7 @@ static void print_timeline(const struct finished_trial *finished, FILE *to)
                 continue;
             fprintf(to, "%u,%u,%.6g,%s,", finished->point, finished->repeat, i * window_s,
                     columns_op(finished->trial, kind).text);
-            columns_print_number((double)window->ok_counts[kind] / window_s, to);
+            columns_print_number((double)window->ok_counts[kind] / seconds_of_window(finished, i), to);
             fputc(',', to);
             if (window->op_counts[kind]) {
                 columns_print_number((double)window->p50_ns[kind] / 1e3, to);

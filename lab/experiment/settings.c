@@ -529,7 +529,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     if (trial->slow_disk_ns > 0 && (trial->backend != EXPERIMENT_SIM || !trial->syncs))
         return why_fail(why, AREG_EINVAL, "cluster.slow_disk needs the simulator, and cluster.sync = true");
     if (trial->duration_ns != UINT64_MAX && trial->duration_ns / trial_window_ns(trial) >= TRIAL_WINDOW_MAX)
-        return why_fail(why, AREG_EINVAL, "window is too short: a run must have fewer than %d", TRIAL_WINDOW_MAX);
+        return why_fail(why, AREG_EINVAL, "window is too short: a run must have fewer than %d windows",
+                        TRIAL_WINDOW_MAX);
     enum areg_error error = validate_pool(trial, why);
     if (!error)
         error = validate_objects(trial, why);

@@ -115,6 +115,8 @@ class Experiments(unittest.TestCase):
             harness.must(self.run_file(text, name=backend))
             self.assertEqual([row["time_s"] for row in rows(self.dir / backend / "timeline.csv")][:3],
                              ["0", "0.4", "0.8"])
+        for row in rows(self.dir / "sim/timeline.csv")[:3]:  # The last one is half as long.
+            self.assertAlmostEqual(float(row["ops_per_s"]), 100, delta=10)
 
     def test_targets_are_met_or_missed_and_are_judged_once(self):
         text = SIMULATED + """targets = (
