@@ -64,6 +64,7 @@ class Everything(unittest.TestCase):
         faults = self.kill, self.kill_machine, self.pause, self.lose_disk, self.slow_disk, self.dying_disk
         pairs = list(itertools.product(changes, faults))
         self.pairs = itertools.cycle(self.chance.sample(pairs, len(pairs)))
+        self.drained = None  # the host of the latest drain
         self.backups = self.cluster.dir / "backups"
 
     def admin(self, *words: object) -> None:
@@ -94,10 +95,10 @@ class Everything(unittest.TestCase):
 
     @contextlib.contextmanager
     def drain(self) -> Iterator[None]:
-        host = self.chance.choice(HOSTS)
-        self.admin("host", "set", host, "--weight", 0, "--no-wait")
+        self.drained = self.chance.choice(HOSTS)
+        self.admin("host", "set", self.drained, "--weight", 0, "--no-wait")
         yield
-        self.admin("host", "set", host, "--weight", 1000)
+        self.admin("host", "set", self.drained, "--weight", 1000)
 
     @contextlib.contextmanager
     def back_up(self) -> Iterator[None]:
@@ -152,8 +153,8 @@ class Everything(unittest.TestCase):
 
     @contextlib.contextmanager
     def dying_disk(self, host_count: int) -> Iterator[None]:
-        """First it is slow, then it cannot read, and then it cannot write."""
-        hosts = self.chance.sample(MORTAL, host_count)
+        """First it is slow, then it cannot read, and then it cannot write, so that its host exits."""
+        hosts = self.chance.sample([host for host in MORTAL if host != self.drained], host_count)  # That may not write.
         for decay in (lambda disk: disk.delay_flushes(SLOW_MS)), slow_disks.Disk.fail_all_reads:
             for host in hosts:
                 decay(self.disks[host])
@@ -161,7 +162,8 @@ class Everything(unittest.TestCase):
         for host in hosts:
             self.disks[host].fail_flushes()
         yield
-        self.cluster.kill(*hosts)  # Each has exited, unless it had nothing to write.
+        harness.wait_until(lambda: all(self.cluster.hosts()[host]["state"] == "down" for host in hosts), PATIENCE_S,
+                           "the hosts exit at the I/O error")
         self.swap_disks(hosts)
 
     def run_round(self) -> None:
