@@ -593,7 +593,8 @@ groups:
         annotations:
           summary: S3 gateway {{ $labels.instance }} does not serve
           description: >-
-            It does not answer Prometheus, or cannot reach its cluster. See "journalctl -u areg-s3" on its machine.
+            It does not answer Prometheus, or cannot reach its cluster. On its machine, see
+            "journalctl -u areg-gateway -u areg-s3".
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#gateway-down
 
       # 501 is no failure: clients try features that are not offered.

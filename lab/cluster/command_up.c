@@ -404,8 +404,8 @@ const struct command command_up = {
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
         "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
         "finds them all through DIR/targets.json, in its file_sd_configs.\n\n"
-        "With --objects, the object pool \"objects\" needs no gateway. Shell commands for eval then set AREG_POOL to\n"
-        "it, too.\n\n"
+        "With --objects, there is the object pool \"objects\", also without a gateway. Beside --s3 or --api, it also\n"
+        "sets AREG_POOL to that pool.\n\n"
         "With --pools, only the keys that begin with meta/ are in a transactional pool, \"meta\". All others are in\n"
         "the plain pool \"default\", to which --shards applies. Both pools have the same hosts and code; beside a\n"
         "grid or ldr code, \"meta\" has repl.",

@@ -578,7 +578,7 @@ const struct command command_bench = {
                 "  areg-lab bench --mix a --rate 500 --depth 64 --run 10s --csv load.csv\n"
                 "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n"
                 "  areg-lab bench --mix a --logs 16 --tags 8 --value 1KiB\n"
-                "  areg-lab bench --pool objects --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
+                "  areg-lab bench --pool \"$AREG_OBJECT_POOL\" --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
     .timeout_ms = 5000,
     .run = run_bench,
 };

@@ -159,7 +159,7 @@ const struct command command_du = {
         "of each pool on the disks, see \"areg-reconfig status\". Like ls, this is no snapshot.",
     .examples = "  areg du\n"
                 "  areg du users/\n"
-                "  areg du --pool s3 --json | jq '.groups | sort_by(.bytes)'\n",
+                "  areg du --pool \"$AREG_OBJECT_POOL\" --json | jq '.groups | sort_by(.bytes)'\n",
     .word_count_max = 1,
     .run = run_du,
 };
