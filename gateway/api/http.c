@@ -38,6 +38,18 @@ void http_cut(struct exchange *exchange)
     http_resume(exchange);
 }
 
+/*
+ * After a short read, the library waits for the next edge of epoll. None comes if the client has hung up together with
+ * its last bytes, so the request would keep its memory until the idle timeout. A shutdown makes a new edge.
+ */
+void http_notice_hang_up(const struct exchange *exchange)
+{
+    const int fd = exchange->hang_up.fd;
+    char byte;
+    if (!exchange->is_suspended && !exchange->is_queued && recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+        shutdown(fd, SHUT_RD);
+}
+
 /* ---------------------------------------------------------------- replies */
 
 static ssize_t produce_events(void *arg, uint64_t position, char *to, size_t room_bytes)

@@ -21,5 +21,7 @@ void http_close(struct loop *loop);
 void http_resume(struct exchange *exchange);
 /** Close the connection without a further byte. */
 void http_cut(struct exchange *exchange);
+/** Call it now and then. It ends a request that waits for input from a client that has hung up. */
+void http_notice_hang_up(const struct exchange *exchange);
 
 #endif

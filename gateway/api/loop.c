@@ -108,8 +108,10 @@ void loop_linger(struct loop *loop, int fd)
 
 static void tick(struct loop *loop, uint64_t now_ns)
 {
-    for (struct exchange *at = TAILQ_FIRST(&loop->exchanges); at; at = TAILQ_NEXT(at, in_all))
+    for (struct exchange *at = TAILQ_FIRST(&loop->exchanges); at; at = TAILQ_NEXT(at, in_all)) {
         exchange_tick(at, now_ns);
+        http_notice_hang_up(at);
+    }
     for (struct lingering *at = loop->lingers; at < loop->lingers + LINGER_COUNT_MAX; at++)
         if (now_ns > at->until_ns)
             end_linger(at);

@@ -6,6 +6,7 @@ import http.client
 import itertools
 import json
 import re
+import socket
 import unittest
 import urllib.parse
 
@@ -278,6 +279,16 @@ class Http(WithGateway):
                 self.api.await_metric("connections", 1)
             self.api.await_metric("connections", 0)
             self.api.get("kv/cut").expect("not_found")
+
+    def test_a_hang_up_that_arrives_with_the_last_bytes_ends_the_request_without_the_idle_timeout(self):
+        request = head(self.api, "POST", "kv/cut", headers={"Content-Length": 5})
+        with Gateway(self.api.users, "--idle-timeout", "1h") as api:
+            api.pause()
+            exchanges = [self.enterContext(Exchange(api, part)) for part in (request + b"hell", request[:-4])]
+            for exchange in exchanges:
+                exchange.socket.shutdown(socket.SHUT_WR)
+            api.resume()
+            self.assertEqual([exchange.socket.recv(1) for exchange in exchanges], [b"", b""])
 
     def test_one_connection_serves_pipelined_requests_in_order_also_after_errors(self):
         count = head(self.api, "POST", "counter/pipeline", headers={"Content-Length": 0})
