@@ -227,7 +227,8 @@ class Servers(unittest.TestCase):
         self.run_and_paste(*manual_commands("Replace a machine"))
         self.servers[1].lose()
         self.await_health(ALL)
-        self.assertEqual(len(json.loads(self.admin.must("areg-reconfig allow list --json"))["peers"]), len(ALL) + 1)
+        peers = json.loads(self.admin.must("areg-reconfig allow list --json"))["peers"]
+        self.assertCountEqual([peer["name"] for peer in peers], [*ALL, "admin", "gateway"])
         self.servers[1].boot()
 
     def meets_reboot(self, operation: Any) -> bool:
