@@ -132,11 +132,13 @@ class Servers(unittest.TestCase):
     def run_and_paste(self, script: str) -> None:
         """For a command that prints steps, and waits for them."""
         command = harness.start(self.admin.command(f"cd; exec 2>&1; {script}"))
-        while b"waiting for" not in (line := command.stdout.readline()):
+        has_pasted = False  # If the steps are quick, the command never says that it waits.
+        while (line := command.stdout.readline()).startswith(b"  ") or not has_pasted:
             print(line.decode(), end="")
             self.assertTrue(line, "the command has ended")
             if line.startswith(b"  "):
                 self.paste(line.decode().strip())
+                has_pasted = True
         print(harness.must(harness.finish(command, SECONDS_MAX)).stdout.decode())
 
     def await_status(self, claim: Callable[[Any], bool], what: str) -> None:
