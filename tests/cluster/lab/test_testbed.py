@@ -29,6 +29,16 @@ def rows(run_dir, name):
         return list(csv.DictReader(file))
 
 
+def ops_in_timeline(run_dir, window_s):
+    """The window in which a load ends is shorter than the others."""
+    seconds = {(row["point"], row["repeat"]): float(row["seconds"]) for row in rows(run_dir, "points.csv")}
+    total = 0
+    for row in rows(run_dir, "timeline.csv"):
+        left_s = seconds[row["point"], row["repeat"]] - float(row["time_s"])
+        total += float(row["ops_per_s"]) * (left_s if 1e-6 < left_s < window_s else window_s)
+    return total
+
+
 def clocks(path):
     return {op["clock_id"] for op in map(json.loads, path.read_text().splitlines())}
 
@@ -133,8 +143,7 @@ class OnMachines(unittest.TestCase):
         self.assertEqual(bed.leftovers(), [])
         points = rows(run_dir, "points.csv")
         self.assertAlmostEqual(sum(int(row["ok"]) for row in points), 800, delta=3)
-        self.assertEqual(round(sum(float(row["ops_per_s"]) * 0.1 for row in rows(run_dir, "timeline.csv"))),
-                         sum(int(row["ops"]) for row in points))
+        self.assertEqual(round(ops_in_timeline(run_dir, 0.1)), sum(int(row["ops"]) for row in points))
         for row in points:
             self.assertEqual(row["configuration_max"], "1")
             self.assertGreater(float(row["min_us"]), 4000)
