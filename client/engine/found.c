@@ -124,10 +124,8 @@ struct tag found_applied_version(const struct operation *operation)
 bool found_may_lack_write(const struct operation *operation)
 {
     const struct attempts *attempts = &operation->decision.attempts;
-    /* A root that was dropped with its tombstone may have covered the plain write. */
-    const bool misses_root = !tag_is_zero(attempts->plain) &&
-                             operation->decision.view->config.kind >= POOL_TRANSACTIONAL &&
-                             tag_is_zero(lineage_root(found_lineage(operation)));
+    /* A root may have covered the plain write, and be gone with its tombstone, with a lost value, or by force. */
+    const bool misses_root = !tag_is_zero(attempts->plain) && tag_is_zero(lineage_root(found_lineage(operation)));
     if (misses_root && tag_compare(attempts->plain, found_horizon(operation)) <= 0)
         return true;
     return !tag_is_zero(attempts->first) && tag_compare(attempts->first, found_horizon(operation)) <= 0;
