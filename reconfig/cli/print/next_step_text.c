@@ -256,8 +256,8 @@ void next_step_print(FILE *to, const struct next_step *next)
     const struct advised_command *command = &next->first.command;
     if (next->may_be_new) {
         print_hosts(to, "next: start", &next->first.remedy, "; the hosts of a new cluster wait for each other\n");
-        print_hosts(to, "  if the cluster is not new: also restart", &next->if_gone.old_directories,
-                    " with the old data directories (a volume may not be mounted)\n");
+        fputs("  if the cluster is not new: also ", to);
+        print_advice(to, view, &next->if_gone);
         return;
     }
     if (next->first.remedy.step != REMEDY_NONE) {

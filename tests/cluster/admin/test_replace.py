@@ -136,7 +136,9 @@ class Disks(Site):
         self.start(*self.folders(1, 2))
         advice = b"next: start s3 s5; the hosts of a new cluster wait for each other"
         harness.wait_until(lambda: advice in self.site.reconfig("status").stdout, SECONDS_MAX, "s1 waits for them")
-        self.assertNotRegex(self.run_command("status", code=UNAVAILABLE), "backups|go on without")
+        status = self.run_command("status", code=UNAVAILABLE)
+        self.assertNotIn("go on without", status)
+        self.assertNotIn("backups", status.partition("if the cluster is not new")[0])
         self.start(*self.folders(3, 4, 5))
         self.await_health(lambda status: status["first_map_waits_for"] == ["s6"])
         self.assertRegex(self.run_command("status"), "waits for the start of s6 .* no automatic rebuild")

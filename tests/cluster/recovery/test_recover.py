@@ -452,7 +452,7 @@ class Rows(DisasterTest):
         must(self.cluster.areg("export", "-o", backup))
         self.destroy("s2", "s3")
         self.empty("s1")
-        self.see()
+        self.assertIn("not new: also restart s1 with the old data directories", self.see())
         self.assertIn("cannot be rescued", self.admin(4, "rescue", "s1=s1", "s2", "s3", "--code", "repl:1", "--force"))
         self.start(key_count=1)
         must(self.cluster.areg("import", backup))
