@@ -27,10 +27,11 @@ def damage(cluster: Cluster, _: contextlib.ExitStack) -> None:
 
 
 def go_back(cluster: Cluster, _: contextlib.ExitStack) -> None:
-    cluster.stop("s1")
-    shutil.copytree(cluster.dir / "s1", cluster.dir / "old")
-    cluster.start_hosts("s1")
+    """s1 is not restarted for the copy: busy members may learn nothing of a run that lasts less than a second."""
     wait_until(lambda: cluster.reconfig("status").returncode == 0, 30, "s1 serves")
+    cluster.pause("s1")
+    shutil.copytree(cluster.dir / "s1", cluster.dir / "old")
+    cluster.resume("s1")
     must(cluster.areg("put", "key", "newer"))
     cluster.stop("s1")
     shutil.rmtree(cluster.dir / "s1")
