@@ -51,6 +51,8 @@ def without_chance(lines):
             continue  # progress lines appear only in slow runs
         if line.startswith("  holds: "):
             continue  # hosts count a moment after the writes
+        if re.match(r"note: hosts store .* extra for members that missed writes", line):
+            continue  # on a busy machine, a member is late for some writes
         for pattern, name in (
             (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\bp-[0-9a-f]{10}\b", "PLAN"),
             (r"\b(lab|areg)-[0-9a-f]{8}\b", "CLUSTER"), (r"\b\d+\.[0-9a-f]{7,16}\b", "TAG"),
