@@ -272,7 +272,7 @@ class LargeValues(WithinMemory):
         keys = [{"key": f"many/{number}"} for number in range(self.count)]
         for key in keys:
             self.api.post("kv", self.data, **key).expect()
-        self.api.post("txn/read", {"keys": keys}).expect("too_big")
+        self.api.post("txn/read", {"keys": keys}, timeout="1m").expect("too_big")
         readers = [self.begin("POST", "txn/read", {"keys": chance.sample(keys, 4)}, timeout="1m") for _ in range(40)]
         for reader in readers:
             reader.reply().expect("too_big")
