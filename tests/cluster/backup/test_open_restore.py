@@ -144,6 +144,7 @@ class Unfinished(unittest.TestCase):
         self.assertEqual(open_command(cluster), "restore")
         must(cluster.reconfig("rescue", *lost, "--force", "--on-lost", "delete"))
         self.assert_open(cluster, "restore")
+        must(cluster.reconfig("restore", "--abandon"))  # History leaves out the rescue's own edit of the settings.
         edits = json.loads(must(cluster.reconfig("history", "--json")).stdout)["settings"]
         self.assertGreater(edits[-1]["serial"], 1 << 20)
 
