@@ -535,8 +535,8 @@ static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_in
         member->retry_ns = now_ns + backoff_ns(backoff, member->sent_count);
     else
         member->retry_ns = now_ns + ASK_REFUSED_NS;
-    /* An earlier request may still arrive. That matters only if the failure promises that nothing is stored. */
-    if (status == REPLY_FULL && (member->sent_count == 1 || fails_without_room(ask)))
+    /* A duplicate of the request may still be stored, so a write that fails by this has an unknown outcome. */
+    if (status == REPLY_FULL)
         voters_add(&ask->refused, member_index);
 }
 

@@ -207,7 +207,7 @@ struct ask {
     struct voters replied;    /* members that answered OK */
     struct voters first;      /* the first quorum that replied; empty: none yet */
     struct voters full;       /* GET_TAG: members that would refuse a put */
-    struct voters refused;    /* PUT_DATA: members that were asked once and refused, so they have not stored it */
+    struct voters refused;    /* PUT_DATA: members that had no room for it, and were not asked again */
     struct voters corrupt;    /* members whose record of the register is corrupt */
     struct voters outdated;   /* members that were last asked before one of those was found */
     struct voters emptied;    /* members that have shown no configuration since the last change of any list */

@@ -551,7 +551,7 @@ static enum areg_error decide_put_data(struct ask *ask, uint64_t now_ns)
 {
     if (ask->location.bytes == 0) {
         if (!has_replica_quorum(ask, ask->replied)) {
-            /* Every replica has refused the value for lack of room, and no retry was sent: it can never be stored. */
+            /* No replica has room for the value. */
             if (ask->is_new_value && voters_minus(replicas(ask), ask->refused).bits == 0)
                 ask_fail(ask, AREG_EFULL);
             return AREG_OK;

@@ -508,8 +508,13 @@ static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
     script_take();
     script_refuse(2, REPLY_FULL);
     assert_int_equal(ask->state, ASK_WAITING);
-    /* A member that was asked twice and refused once may have stored the other request. */
-    script_reset();
+    script_close();
+}
+
+static void a_put_fails_as_full_also_if_slow_members_were_asked_twice(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
     begin_new_put();
     script_take();
     for (unsigned i = 0; i < 3; i++)
@@ -517,7 +522,8 @@ static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
     script_take();
     for (unsigned i = 0; i < 3; i++)
         script_refuse(i, REPLY_FULL);
-    assert_int_equal(ask->state, ASK_WAITING);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EFULL);
     script_close();
 }
 
@@ -652,6 +658,7 @@ int main(void)
         cmocka_unit_test(a_write_back_goes_only_to_members_that_lack_the_tag),
         cmocka_unit_test(missing_fragments_of_a_write_back_are_computed),
         cmocka_unit_test(a_put_fails_as_full_only_if_too_few_can_have_stored_it),
+        cmocka_unit_test(a_put_fails_as_full_also_if_slow_members_were_asked_twice),
         cmocka_unit_test(a_value_that_exists_is_put_until_there_is_room),
         cmocka_unit_test(a_page_that_makes_no_sense_is_no_vote),
         cmocka_unit_test(the_first_page_of_each_member_is_kept),
