@@ -95,12 +95,13 @@ void fates_give_up_all(struct sim *sim)
 
 /* ---------------------------------------------------------------- what the survivors have */
 
+/* Force reads no directory of LDR, so a tombstone that only those have is lost. */
 static struct voters survivors_of(const struct sim *sim, uint32_t number, const struct rescue *rescue)
 {
     const struct config *config = &sim->configs[number]->config;
     if (!sequence_contains(sim, number) || config->index < sim->configs[number]->sequence->base)
         return (struct voters){0};
-    return voters_minus(voters_all(config->member_count), rescue_named(rescue, config));
+    return voters_minus(code_holders(config->code), rescue_named(rescue, config));
 }
 
 /* The newest version that the survivors of one configuration can decode; zero: there is none. */
