@@ -54,10 +54,7 @@ struct ledger;
 struct ledger *ledger_create(void); /* NULL if out of memory */
 void ledger_unref(struct ledger *ledger);
 
-/**
- * Smaller parts of a packet are copied: below this, a copy costs less than an allocation for the bookkeeping, and a
- * small part that was received would pin the whole receive buffer that it came in.
- */
+/** Smaller parts of a packet are copied: below this, a copy costs less than an allocation for the bookkeeping. */
 enum { FRAME_COPY_BYTES_MAX = 1024 };
 
 /**

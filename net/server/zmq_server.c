@@ -1,6 +1,6 @@
 /*
  * The socket of a host without a key: a ZeroMQ ROUTER. A packet is a multipart message. Sending lends the memory of
- * large parts to ZeroMQ, and releases them once the kernel has them; receiving wraps ZeroMQ's buffers.
+ * large parts to ZeroMQ, and releases them once the kernel has them; receiving wraps ZeroMQ's messages.
  */
 #include "core/base/check.h"
 #include "core/base/minmax.h"
@@ -14,6 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 #include <zmq.h>
+
+#ifndef ZMQ_ZERO_COPY_RECV
+#define ZMQ_ZERO_COPY_RECV 10 /* Since 4.3.0; the header declares it only among the drafts. */
+#endif
 
 enum {
     HANDSHAKE_TIMEOUT_MS = 5000,
@@ -318,6 +322,9 @@ static bool server_open(struct tcp_server *base, int listen_fd, const struct gat
     struct zmq_server *server = (struct zmq_server *)base;
     server->spare_fd = fcntl(base->wake_fd, F_DUPFD_CLOEXEC, 0);
     server->context = zmq_ctx_new();
+    /* Otherwise each waiting message, even a ping, holds a receive buffer of 18 KiB. Failure costs only that memory. */
+    if (server->context)
+        zmq_ctx_set(server->context, ZMQ_ZERO_COPY_RECV, 0);
     server->socket = server->context ? zmq_socket(server->context, ZMQ_ROUTER) : NULL;
     if (!server->socket) {
         close(listen_fd);

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -111,6 +112,31 @@ static void garbage_arrives_unchanged_or_not_at_all(void **state)
         assert_int_equal(sum, 0);
         packet_fini(&packet);
     }
+    zmq_close(socket);
+    zmq_ctx_term(context);
+    tcp_server_close(server, 0);
+}
+
+static void a_small_packet_does_not_hold_a_whole_receive_buffer(void **state)
+{
+    (void)state;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    skip(); /* Their allocators have no statistics. */
+#endif
+    enum { PACKET_COUNT = 500, HELD_BYTES_MAX = 4 * FRAME_COPY_BYTES_MAX };
+    static struct packet packets[PACKET_COUNT];
+    struct tcp_server *server = server_on_free_port();
+    void *context = zmq_ctx_new();
+    void *socket = plain_dealer(context, server);
+    const size_t before_bytes = mallinfo2().uordblks;
+    for (unsigned i = 0; i < PACKET_COUNT; i++) {
+        struct peer_id from;
+        send_parts(socket, 1, FRAME_COPY_BYTES_MAX);
+        await_at_server(server, NULL, &from, &packets[i]);
+    }
+    assert_in_range(mallinfo2().uordblks, 0, before_bytes + (size_t)PACKET_COUNT * HELD_BYTES_MAX);
+    for (unsigned i = 0; i < PACKET_COUNT; i++)
+        packet_fini(&packets[i]);
     zmq_close(socket);
     zmq_ctx_term(context);
     tcp_server_close(server, 0);
@@ -387,6 +413,7 @@ int main(void)
         cmocka_unit_test(packets_beyond_the_limits_are_dropped_and_counted),
         cmocka_unit_test(a_frame_beyond_the_limit_ends_its_connection_only),
         cmocka_unit_test(garbage_arrives_unchanged_or_not_at_all),
+        cmocka_unit_test(a_small_packet_does_not_hold_a_whole_receive_buffer),
         cmocka_unit_test(a_reply_to_a_peer_that_is_gone_is_dropped_and_counted),
         cmocka_unit_test(one_stalled_peer_does_not_keep_others_from_their_replies),
         cmocka_unit_test(both_ends_may_end_amid_large_replies),
