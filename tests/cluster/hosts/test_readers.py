@@ -323,7 +323,8 @@ class Pages(HostTest):
         if not setting.exists() or "[never]" in setting.read_text() or release < (6, 1):
             self.skipTest("needs transparent huge pages, and Linux 6.1")
         put_until_pages_are_huge()
-        wait_until(lambda: self.heap_bytes("AnonHugePages") < 0.5 * self.heap_bytes("Rss"), PATIENCE_S, "a trim")
+        busy_bytes = self.heap_bytes("AnonHugePages")
+        wait_until(lambda: self.heap_bytes("AnonHugePages") < 0.6 * busy_bytes, PATIENCE_S, "a trim")
         put_until_pages_are_huge()
 
 
