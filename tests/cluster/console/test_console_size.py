@@ -15,7 +15,7 @@ from api_harness import SECONDS_MAX
 
 NAME_COUNT = int(os.environ.get("AREG_TEST_NAMES", "1000000"))
 FILL_SECONDS_MAX = 3000
-PERIOD_SECONDS = 20  # of each comparison with top
+PERIOD_SECONDS = 60  # of each comparison with top; a shorter one holds unequal numbers of the hosts' own rounds
 WORK = {"requests": "areg_net_packets_in_total", "bytes": "areg_net_out_bytes_total"}
 
 # The time since the navigation began, once the page has a row.
