@@ -536,7 +536,7 @@ static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_in
     else
         member->retry_ns = now_ns + ASK_REFUSED_NS;
     /* A duplicate of the request may still be stored, so a write that fails by this has an unknown outcome. */
-    if (status == REPLY_FULL)
+    if (status == REPLY_FULL && !voters_has(ask->replied, member_index))
         voters_add(&ask->refused, member_index);
 }
 

@@ -207,7 +207,7 @@ struct ask {
     struct voters replied;    /* members that answered OK */
     struct voters first;      /* the first quorum that replied; empty: none yet */
     struct voters full;       /* GET_TAG: members that would refuse a put */
-    struct voters refused;    /* PUT_DATA: members that had no room for it, and were not asked again */
+    struct voters refused;    /* PUT_DATA: members that had no room for it, and have not been asked since */
     struct voters corrupt;    /* members whose record of the register is corrupt */
     struct voters outdated;   /* members that were last asked before one of those was found */
     struct voters emptied;    /* members that have shown no configuration since the last change of any list */
@@ -274,7 +274,7 @@ struct ask {
     struct voters adopters;
     /* A worker's put. It fails with AREG_EFULL if so many members are full that no quorum is left. */
     bool is_move;
-    /* No member has the value yet. If so many refuse it that it can never be read, the ask fails with AREG_EFULL;
+    /* No member has the value yet. If too few have room to make it readable, the ask fails with AREG_EFULL;
      * otherwise, members that are full are asked again. Set after ask_begin_put_data(). */
     bool is_new_value;
     struct tag dead_min;    /* as in struct put_data; set after ask_begin_put_data() */

@@ -747,7 +747,7 @@ static enum areg_error treas_decide(struct ask *ask, uint64_t now_ns)
         return AREG_OK;
     }
     if (ask->kind == ASK_PUT_DATA && ask->is_new_value) {
-        /* If fewer than k members have room for their fragments, the value cannot be read. */
+        /* A reader needs k fragments. */
         const unsigned possible = ask->config->member_count - voters_count(ask->refused);
         if (possible < ask->config->code.k)
             ask_fail(ask, AREG_EFULL);

@@ -527,6 +527,21 @@ static void a_put_fails_as_full_also_if_slow_members_were_asked_twice(void **sta
     script_close();
 }
 
+static void a_member_that_has_the_value_counts_although_it_refuses_a_duplicate(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
+    begin_new_put();
+    script_take();
+    ask_resend(ask, 0, UINT64_MAX);
+    script_take();
+    script_answer(0);
+    for (unsigned i = 0; i < 3; i++)
+        script_refuse(i, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_close();
+}
+
 static void a_value_that_exists_is_put_until_there_is_room(void **state)
 {
     (void)state;
@@ -659,6 +674,7 @@ int main(void)
         cmocka_unit_test(missing_fragments_of_a_write_back_are_computed),
         cmocka_unit_test(a_put_fails_as_full_only_if_too_few_can_have_stored_it),
         cmocka_unit_test(a_put_fails_as_full_also_if_slow_members_were_asked_twice),
+        cmocka_unit_test(a_member_that_has_the_value_counts_although_it_refuses_a_duplicate),
         cmocka_unit_test(a_value_that_exists_is_put_until_there_is_room),
         cmocka_unit_test(a_page_that_makes_no_sense_is_no_vote),
         cmocka_unit_test(the_first_page_of_each_member_is_kept),
