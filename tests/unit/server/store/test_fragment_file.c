@@ -195,9 +195,17 @@ static void a_fragment_that_was_read_before_ends_no_stream(void **state)
     assert_int_equal(disk.direct_count, 1);
 }
 
+/** qemu has no preadv2(), so there every fragment counts as cached, and no read is answered without waiting. */
+static void skip_without_preadv2(void)
+{
+    if (preadv2(disk.file.descriptor, &(struct iovec){copy, 1}, 1, 0, RWF_NOWAIT) < 0 && errno == ENOSYS)
+        skip();
+}
+
 /* Returns its size. */
 static size_t write_old_fragment(void)
 {
+    skip_without_preadv2();
     struct statfs file_system;
     if (fstatfs(disk.file.descriptor, &file_system) == 0 && file_system.f_type == TMPFS_MAGIC)
         skip(); /* It has only the cache. */
@@ -268,6 +276,7 @@ static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt
 static void a_read_that_may_not_wait_takes_only_what_the_cache_has(void **state)
 {
     (void)state;
+    skip_without_preadv2();
     write_cold_fragment(LARGE_BYTES - 1);
     memset(copy, 0, sizeof copy);
     assert_false(fragment_file_read_cached(&disk.file, disk.extents, 1, copy, LARGE_BYTES - 1));
