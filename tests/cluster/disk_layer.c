@@ -15,6 +15,8 @@
  *   DIR.bad       * a read fails with EIO if it includes the offset in this file; with "all", every read fails
  *   DIR.reads     * if it exists, each read that may wait adds "begin BYTES THREAD" and "end BYTES THREAD"
  */
+#undef _FORTIFY_SOURCE /* With the headers' own pread(), clang would not export the one below. */
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
