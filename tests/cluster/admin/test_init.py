@@ -189,7 +189,8 @@ class Init(unittest.TestCase):
         self.assertEqual(self.files(), before)
 
     def test_a_failed_write_or_a_signal_leaves_nothing(self) -> None:
-        result = self.init(*FIVE, shell="trap '' XFSZ; ulimit -f 1", exit_code=1)  # keys fit, the cluster file does not
+        # The keys fit, the cluster file does not. The limit would also cut the file with the counters of coverage.
+        result = self.init(*FIVE, shell="trap '' XFSZ; ulimit -f 1; export LLVM_PROFILE_FILE=/dev/null", exit_code=1)
         self.assertIn(b"File too large; nothing was written", result.stderr)
 
         def interrupt() -> None:
