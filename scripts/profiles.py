@@ -100,7 +100,9 @@ def compile_originals(sources: list[str]) -> None:
 
 
 def counted_sources() -> list[str]:
-    return sorted(path for path, each in compilations().items() if any("-fcoverage-mapping" in c.words for c in each))
+    """Generated files hold only data."""
+    counted = (path for path, each in compilations().items() if any("-fcoverage-mapping" in c.words for c in each))
+    return sorted(path for path in counted if not path.startswith("build/"))
 
 
 def critical_sources() -> list[str]:
