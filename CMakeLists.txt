@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(areg LANGUAGES C)
 
 # include/areg.h states the version. project() is not told: it would give the version to a parent project without one.

@@ -3,8 +3,16 @@
 #   docker run -p 127.0.0.1:7680:7680 -p 127.0.0.1:7690:7690 localhost/areg dev
 # BASE may be any image of Debian 12 or 13, also one that debootstrap has made.
 ARG BASE=docker.io/library/debian:12-slim
+ARG MICROMAMBA=docker.io/mambaorg/micromamba:2
+
+FROM $MICROMAMBA AS toolchain
+USER root
+COPY scripts/toolchain.sh /
+RUN /toolchain.sh /opt/toolchain
 
 FROM $BASE AS build
+COPY --from=toolchain /opt/toolchain /opt/toolchain
+ENV PATH=/opt/toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin
 WORKDIR /source
 COPY scripts/setup.sh scripts/
 RUN scripts/setup.sh && scripts/setup.sh --packages

@@ -7,7 +7,7 @@
 #include <isa-l/crc.h>
 #include <limits.h>
 
-_Static_assert(PACKET_PAYLOAD_BYTES_MAX <= INT_MAX, "whatever a peer sends must fit the length of crc32_iscsi()");
+static_assert(PACKET_PAYLOAD_BYTES_MAX <= INT_MAX, "whatever a peer sends must fit the length of crc32_iscsi()");
 
 uint32_t checksum_fragment(struct slice fragment)
 {

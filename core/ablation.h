@@ -5,8 +5,6 @@
 #ifndef CORE_ABLATION_H
 #define CORE_ABLATION_H
 
-#include <stdbool.h>
-
 enum ablation {
     ABLATION_ONE_ROUND_READ,    /* a read that finds its value on a quorum does not write it back */
     ABLATION_PIGGYBACKED_NEXT,  /* replies carry the successor, so reading it takes no extra round */
@@ -21,7 +19,7 @@ enum ablation {
 
 /** One bit for each optimization that is switched off; set by the simulator. */
 extern unsigned ablations_active;
-#define SWITCHED_OFF(ablation) ((ablations_active >> (ablation)&1) != 0)
+#define SWITCHED_OFF(ablation) ((ablations_active >> (ablation) & 1) != 0)
 
 #else
 

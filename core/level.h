@@ -5,7 +5,6 @@
 #ifndef CORE_LEVEL_H
 #define CORE_LEVEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** What the hosts of only some levels can do. An optional field whose zero does no harm needs no feature. */

@@ -165,17 +165,17 @@ enum {
     SWEEP_PENDING_MAX = 1 << 16,
 };
 
-_Static_assert(DELTA_MAX + 1 < ENTRY_COUNT_MAX, "the entries that delta keeps must fit the list");
-_Static_assert(KEY_SORT_RAW_BYTES_MAX < KEY_SORT_BYTES_MAX, "raw and shortened keys must differ in length");
-_Static_assert(PACKET_PAYLOAD_BYTES_MAX > 2 * (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a packet");
-_Static_assert(FRAME_BYTES_MAX >= (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a frame");
-_Static_assert(FRAME_BYTES_MAX >= PACKET_HEADER_BYTES_MAX && FRAME_BYTES_MAX >= CLUSTER_ENCODED_BYTES_MAX &&
-                   FRAME_BYTES_MAX >= KEY_PAGE_BYTES_MAX,
-               "everything else that travels must fit a frame, too");
-_Static_assert(PEER_QUEUE_BYTES_MAX > 2 * (PACKET_PAYLOAD_BYTES_MAX + PACKET_HEADER_BYTES_MAX), "packets must fit it");
-_Static_assert(PIECE_BYTES_MAX >= (int)KEY_PAGE_BYTES_MAX && PIECE_BYTES_MAX >= (int)CLUSTER_ENCODED_BYTES_MAX,
-               "only fragments are large");
-_Static_assert(LINK_WINDOW_BYTES_MAX >= 2 * PIECE_BYTES_MAX, "one piece leaves while the other is on its way");
-_Static_assert(BATCH_BYTES_MAX > (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a commit");
+static_assert(DELTA_MAX + 1 < ENTRY_COUNT_MAX, "the entries that delta keeps must fit the list");
+static_assert(KEY_SORT_RAW_BYTES_MAX < KEY_SORT_BYTES_MAX, "raw and shortened keys must differ in length");
+static_assert(PACKET_PAYLOAD_BYTES_MAX > 2 * (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a packet");
+static_assert(FRAME_BYTES_MAX >= (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a frame");
+static_assert(FRAME_BYTES_MAX >= PACKET_HEADER_BYTES_MAX && FRAME_BYTES_MAX >= CLUSTER_ENCODED_BYTES_MAX &&
+                  FRAME_BYTES_MAX >= KEY_PAGE_BYTES_MAX,
+              "everything else that travels must fit a frame, too");
+static_assert(PEER_QUEUE_BYTES_MAX > 2 * (PACKET_PAYLOAD_BYTES_MAX + PACKET_HEADER_BYTES_MAX), "packets must fit it");
+static_assert(PIECE_BYTES_MAX >= (int)KEY_PAGE_BYTES_MAX && PIECE_BYTES_MAX >= (int)CLUSTER_ENCODED_BYTES_MAX,
+              "only fragments are large");
+static_assert(LINK_WINDOW_BYTES_MAX >= 2 * PIECE_BYTES_MAX, "one piece leaves while the other is on its way");
+static_assert(BATCH_BYTES_MAX > (int)AREG_VALUE_BYTES_MAX, "a whole value must fit a commit");
 
 #endif

@@ -6,8 +6,6 @@
 #ifndef CORE_PLANT_H
 #define CORE_PLANT_H
 
-#include <stdbool.h>
-
 enum plant {
     PLANT_NONE,
     PLANT_QUORUM_SHORT,

@@ -17,9 +17,7 @@
 #include <unistd.h>
 
 #define USERS_FLAG(path)                                                                                               \
-    {                                                                                                                  \
-        "users", 0, FLAG_TEXT, path, "FILE", "the file of users (default: $AREG_S3_USERS, else " USERS_PATH ")", 0, 0  \
-    }
+    {"users", 0, FLAG_TEXT, path, "FILE", "the file of users (default: $AREG_S3_USERS, else " USERS_PATH ")", 0, 0}
 #define EDIT __attribute__((cleanup(edit_fini))) struct edit
 
 enum { LOCK_MS = 5000 };

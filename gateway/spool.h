@@ -8,7 +8,6 @@
 #include "core/base/buffer.h"
 
 #include <openssl/types.h>
-#include <stdbool.h>
 
 /** A queue of bytes. Zeroed: closed. */
 struct spool {

@@ -54,7 +54,7 @@ def _run(*command: str | Path) -> str:
 def compile_library(source: Path, work: Path) -> Path:
     """Inside another project, areg builds only its library, and needs nothing that only hosts need."""
     (work / "CMakeLists.txt").write_text(
-        'cmake_minimum_required(VERSION 3.25)\nproject(wheel C)\nadd_subdirectory("${AREG_SOURCE}" areg)\n'
+        'cmake_minimum_required(VERSION 4.4)\nproject(wheel C)\nadd_subdirectory("${AREG_SOURCE}" areg)\n'
     )
     build = work / "build"
     generator = "Ninja" if shutil.which("ninja") else "Unix Makefiles"

@@ -10,7 +10,7 @@ usage: scripts/arm64.sh [TEST...]
 Build areg for arm64 in build/arm64. Then run the unit tests under qemu, and a cluster with programs of both processors.
 With TEST: only the tests whose names contain it. On an arm64 machine, use scripts/test.sh instead.
 
-The cross compiler and qemu are installed. The libraries for arm64 are only unpacked, from the archive $DEBIAN_MIRROR
+clang and qemu are installed. The libraries for arm64 are only unpacked, from the archive $DEBIAN_MIRROR
 (default: http://deb.debian.org/debian).
 EOT
 }
@@ -39,7 +39,8 @@ unpack_libraries() {
         -o "Dir::Etc::sourceparts=$work/none" -o Debug::NoLocking=1 -o APT::Sandbox::User=root)
     mapfile -t libraries < <(scripts/setup.sh --list)
     "${apt[@]}" --error-on=any update
-    "${apt[@]}" --no-install-recommends --download-only install libc6-dev "${libraries[@]}"
+    "${apt[@]}" --no-install-recommends --download-only install libc6-dev \
+        "libgcc-$(/usr/bin/gcc -dumpversion)-dev" "${libraries[@]}"
     for package in "$work"/cache/archives/*.deb; do
         dpkg-deb --extract "$package" "$work/sysroot"
     done

@@ -13,7 +13,5 @@ case "${1:-}" in
     ;;
 esac
 
-[[ $(clang-format --version) == *"version 14."* ]] || echo "format: the tests expect the layout of clang-format 14" >&2
-
 # Tracked files and new ones, but not ignored ones.
-git ls-files -z --cached --others --exclude-standard '*.c' '*.h' | xargs -0 -r clang-format --style=file "${mode[@]}"
+git ls-files -z --cached --others --exclude-standard '*.c' '*.h' | xargs -0 -r clang-format-22 --style=file "${mode[@]}"

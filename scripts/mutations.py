@@ -13,7 +13,7 @@ NARROWER_TYPES = {"uint64_t": "uint32_t", "int64_t": "int32_t", "off_t": "uint32
 STATEMENTS = {CursorKind.CALL_EXPR, CursorKind.BINARY_OPERATOR, CursorKind.COMPOUND_ASSIGNMENT_OPERATOR,
               CursorKind.UNARY_OPERATOR, CursorKind.BREAK_STMT, CursorKind.CONTINUE_STMT}
 # Assertions and planted bugs are no behaviour of the product.
-NO_BEHAVIOUR = re.compile(r"(if \()?\(?(CHECK\w*|_Static_assert|(S3_)?PLANTED|SWITCHED_OFF)\((?!.*\|\|)|"
+NO_BEHAVIOUR = re.compile(r"(if \()?\(?(CHECK\w*|static_assert|(S3_)?PLANTED|SWITCHED_OFF)\((?!.*\|\|)|"
                           r"!((S3_)?PLANTED|SWITCHED_OFF)\(\w+\)$")
 # Without such a call memory leaks, which only the build with sanitizers notices.
 RELEASE = re.compile(r"(\w+_)?(free|unref|decref|fini|destroy)\(")

@@ -64,7 +64,9 @@ fail() {
 
 echo "package: building areg $version-$revision, which takes some minutes"
 # debhelper changes HOME, where ccache would look for its cache. Debian's tools need Debian's Python.
-CCACHE_DIR=$(ccache --get-config cache_dir) PATH=/usr/sbin:/usr/bin:$PATH \
+mkdir "$work/bin"
+ln -s /usr/bin/python3 "$work/bin"
+CCACHE_DIR=$(ccache --get-config cache_dir) PATH=$work/bin:$PATH:/usr/sbin \
     env -C "$tree" dpkg-buildpackage --build=binary --no-sign --jobs="${AREG_JOBS:-auto}" >"$log" 2>&1 ||
     fail dpkg-buildpackage
 lintian --fail-on error "$work"/*.changes 2>>"$log" | tee -a "$log" || fail lintian

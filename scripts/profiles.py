@@ -121,7 +121,7 @@ def all_profiles() -> list[pathlib.Path]:
 
 def merge(inputs: Iterable[pathlib.Path], output: pathlib.Path) -> None:
     # A process that is killed while it starts may leave half a file.
-    subprocess.run(["llvm-profdata", "merge", "--sparse", "--failure-mode=all", "-o", output, *inputs], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "--sparse", "--failure-mode=all", "-o", output, *inputs], check=True)
 
 
 def export(profile: pathlib.Path, sources: list[str], *options: str) -> Iterator[str]:
@@ -130,7 +130,7 @@ def export(profile: pathlib.Path, sources: list[str], *options: str) -> Iterator
     for is_planted in (False, True):
         objects = [each.output for each in counted if ("-DAREG_PLANTED" in each.words) == is_planted]
         if objects:
-            command = ["llvm-cov", "export", "--skip-functions", "--skip-expansions", f"--instr-profile={profile}",
+            command = ["llvm-cov-22", "export", "--skip-functions", "--skip-expansions", f"--instr-profile={profile}",
                        *options, objects[0], *(f"--object={path}" for path in objects[1:])]
             yield subprocess.run(command, cwd=BUILD, capture_output=True, text=True, check=True).stdout
 

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
-# Installs the packages that are missing for building areg. Debian 12 and 13 and Ubuntu 24.04 all have them under these
-# names. It first shows their size. If none is missing, it needs no root, touches no network and prints nothing.
+# Installs the packages that are missing for building areg. Debian 12 and 13 have them under these names. It first shows
+# their size. If none is missing, it needs no root, touches no network and prints nothing. The compiler, CMake and
+# Node.js of these systems are too old, so it only checks those in the PATH; scripts/toolchain.sh can install them.
 #
 # Each of these flags adds packages:
 #   --checks    the tools that check the sources, the manual pages and the completions
 #   --tests     the programs that tests use beside areg: valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus,
-#               matplotlib, which draws reports, S3 clients, nginx, Go, Node.js, and a browser
+#               matplotlib, which draws reports, S3 clients, nginx, Go, and a browser
 #   --coverage  clang and its tools, for scripts/coverage.sh and scripts/mutants.py
 #   --packages  the tools that build and check Debian packages
 #   --full      those of the long tests, which make and boot a bare Debian, build the container image, and use the
 #               languages of docs/use/languages.md
-#   --arm64     the cross compiler for arm64, and qemu
+#   --arm64     clang, which also compiles for arm64, and qemu
 #
 #   --list      only print the packages of the libraries that areg needs on every processor
 set -euo pipefail
@@ -21,14 +22,28 @@ libraries=(
     libcmocka-dev libexpat1-dev libgnutls28-dev libjansson-dev libmicrohttpd-dev
 )
 [[ ${1-} != --list ]] || exec printf '%s\n' "${libraries[@]}"
-packages=(build-essential ccache cmake ninja-build patchelf pkg-config python3 "${libraries[@]}")
+packages=(build-essential ccache ninja-build patchelf pkg-config python3 "${libraries[@]}")
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 
-# For the clients in Go and TypeScript. A toolchain that was installed without apt is fine, too.
+# require NAME OLDEST PROGRAM: ends the script unless the program's version is at least OLDEST.
+require() {
+    local found
+    found=$("$3" --version 2>/dev/null | sed -nE '1s/^(.*[ v])?([0-9]+[.][0-9.]+).*/\2/p') || true
+    printf '%s\n' "$2" "$found" | sort --check=quiet --version-sort && return
+    echo "setup: areg needs $1 $2 or later, but $3 is ${found:-missing}. To get one for this shell, run:" >&2
+    echo '    eval "$(scripts/toolchain.sh)"' >&2
+    exit 1
+}
+
+# CMake checks a compiler that CC names.
+[[ ${CC-} ]] || require GCC 16 cc
+require CMake 4.4 cmake
+
+# For the clients in Go and TypeScript. A Go that was installed without apt is fine, too.
 add_language_packages() {
     command -v go >/dev/null || packages+=(golang-go)
-    command -v npm >/dev/null || packages+=(nodejs npm)
+    require Node.js 26 node
 }
 
 add_test_packages() {
@@ -50,13 +65,12 @@ add_full_packages() {
 
 for flag; do
     case $flag in
-    --checks) packages+=(clang-format clang-tidy flake8 git man-db mypy zsh) && add_language_packages ;;
+    --checks) packages+=(clang-format-22 clang-tidy-22 flake8 git man-db mypy zsh) && add_language_packages ;;
     --tests) add_test_packages ;;
-    --coverage) packages+=(clang libclang-rt-dev lld llvm python3-clang) ;;
+    --coverage) packages+=(clang-22 libclang-rt-22-dev lld-22 llvm-22 python3-clang-22) ;;
     --packages) packages+=(debhelper dh-python lintian) ;;
     --full) add_full_packages ;;
-    # The package without a version in its name would remove gcc-multilib.
-    --arm64) packages+=("gcc-$(gcc -dumpversion)-aarch64-linux-gnu" qemu-user) ;;
+    --arm64) packages+=(clang-22 lld-22 qemu-user) ;;
     *)
         echo "usage: scripts/setup.sh [--checks] [--tests] [--coverage] [--packages] [--full] [--arm64] | --list" >&2
         exit 2

@@ -118,7 +118,7 @@ fi
 finished='^ *[0-9]+/[0-9]+ Test +#[0-9]+: ([^ ]+) [.* ]*(.*[^ ]) +([0-9.]+) sec$'
 earlier='passed earlier: '
 # The header and the summary of each run are left out for the one at the end.
-summary='^[0-9]+% tests passed, '
+summary='^[0-9]+% tests passed(, ([0-9]+) tests? failed)? out of ([0-9]+)'
 noise="$summary|^Total Test time|^Test project|^ +Start +[0-9]+:|^Internal ctest|^Errors while running CTest|^\$"
 noise+='|^No tests were found'
 test_count=0
@@ -138,9 +138,9 @@ run_logged() {
 
 count_tests() {
     test_count=$((test_count + $(grep -ac "^$earlier" "$1")))
-    if [[ $(grep -aE "$summary" "$1" | tail -n 1) =~ ,\ ([0-9]+)\ tests?\ failed\ out\ of\ ([0-9]+) ]]; then
-        failed_count=$((failed_count + BASH_REMATCH[1]))
-        test_count=$((test_count + BASH_REMATCH[2]))
+    if [[ $(grep -aE "$summary" "$1" | tail -n 1) =~ $summary ]]; then
+        failed_count=$((failed_count + BASH_REMATCH[2]))
+        test_count=$((test_count + BASH_REMATCH[3]))
     fi
 }
 

@@ -16,7 +16,7 @@ static const char *const names[] = {
     [ABLATION_DIRECT_TRANSFER] = "direct-transfer",
 };
 
-_Static_assert(sizeof names / sizeof names[0] == ABLATION_COUNT, "every ablation has a name");
+static_assert(sizeof names / sizeof names[0] == ABLATION_COUNT, "every ablation has a name");
 
 unsigned ablations_active;
 

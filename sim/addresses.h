@@ -5,7 +5,6 @@
 #ifndef SIM_ADDRESSES_H
 #define SIM_ADDRESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

@@ -5,8 +5,6 @@
 #ifndef SIM_FIBER_H
 #define SIM_FIBER_H
 
-#include <stdbool.h>
-
 struct fiber;
 
 /** The function begins at the first fiber_resume(). */

@@ -295,7 +295,8 @@ bool connection_hear_request(struct sim *sim, const struct sim_caller *from, str
 
 /* Clients come first, then reconfigurers, then the agents of hosts: those of their tasks, and any monitors. */
 enum process_role { ROLE_CLIENT, ROLE_RECONFIGURER, ROLE_AGENT };
-enum { PROCESS_NONE = UINT32_MAX, PROCESS_MAX = SIM_CLIENT_MAX + SIM_RECONFIGURER_MAX + 2 * SIM_HOST_MAX };
+enum { PROCESS_NONE = UINT32_MAX };
+enum { PROCESS_MAX = SIM_CLIENT_MAX + SIM_RECONFIGURER_MAX + 2 * SIM_HOST_MAX };
 enum { PROCESS_NAME_BYTES = 48 };
 
 /* ---------------------------------------------------------------- hosts */

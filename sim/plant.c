@@ -447,7 +447,7 @@ static const struct plant_info plants[] = {
                                       .needs_late_reads = true, .has_own_test = true},
 };
 
-_Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");
+static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");
 
 enum plant plant_active;
 

@@ -17,7 +17,8 @@ struct sim;
  * shard's number. This differs from their `index` in the sequence, because hosts also join proposals that are never
  * decided.
  */
-enum { CONFIG_NONE = UINT32_MAX, CONFIG_COUNT_MAX = 128 /* in one sequence */, CONFIG_BUCKET_COUNT = 4096 };
+enum { CONFIG_NONE = UINT32_MAX };
+enum { CONFIG_COUNT_MAX = 128 /* in one sequence */, CONFIG_BUCKET_COUNT = 4096 };
 
 /** Members of a configuration that have accepted a successor under a ballot. */
 struct votes {

@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      # Only the linters of this release fail a test.
+      # Only this release's linters for Python fail a test.
       image: debian:12
       # Tests make their own network and mount namespaces, and need an init that reaps orphaned processes.
       options: --privileged --init
@@ -18,4 +18,7 @@ jobs:
           # The test of upgrades builds the last release from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: eval "$(scripts/toolchain.sh)" && .ci/run

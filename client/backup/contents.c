@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert(sizeof((struct areg_backup_report *)0)->pools == POOL_COUNT_MAX * sizeof(struct areg_export_pool),
-               "a report has room for all pools");
+static_assert(sizeof((struct areg_backup_report *)0)->pools == POOL_COUNT_MAX * sizeof(struct areg_export_pool),
+              "a report has room for all pools");
 
 void contents_note_header(const struct reader *reader)
 {

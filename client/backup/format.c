@@ -167,7 +167,7 @@ void export_record_put_tail(struct bytes_writer *writer, const struct export_rec
 
 void export_report_origin(struct areg_backup_report *report, const struct export_origin *origin)
 {
-    _Static_assert(sizeof report->incarnations == sizeof origin->incarnations, "a report has all of them");
+    static_assert(sizeof report->incarnations == sizeof origin->incarnations, "a report has all of them");
     memcpy(report->cluster, origin->name, sizeof origin->name);
     memcpy(report->incarnations, origin->incarnations, sizeof origin->incarnations);
     report->cluster_id = origin->id;

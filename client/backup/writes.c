@@ -190,7 +190,7 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
         return;
     const struct pool *first = cluster_pool_of_shard(cluster, (uint32_t)backup_shard_of_key(backup, key));
     const struct pool *pool = first ? first : &backup->pool;
-    _Static_assert(POOL_COUNT_MAX <= 64, "one bit for each pool");
+    static_assert(POOL_COUNT_MAX <= 64, "one bit for each pool");
     const uint64_t bit = first ? UINT64_C(1) << (first - cluster->pools) : 1;
     if (writes->warned_pools & bit)
         return;

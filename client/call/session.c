@@ -60,7 +60,7 @@ const struct cached *session_hit(struct session *session, struct cache *cache, s
 /* The version, the flag, the keys, and a checksum of all that; in base64 for URLs, without padding. */
 enum { TOKEN_VERSION = 1, KEY_BYTES = 32, CHECKSUM_BYTES = 8 };
 enum { TOKEN_BYTES_MAX = 2 + SESSION_KEY_COUNT_MAX * KEY_BYTES + CHECKSUM_BYTES };
-_Static_assert((TOKEN_BYTES_MAX * 4 + 2) / 3 < AREG_SESSION_TEXT_BYTES, "a token must fit its text");
+static_assert((TOKEN_BYTES_MAX * 4 + 2) / 3 < AREG_SESSION_TEXT_BYTES, "a token must fit its text");
 
 static const char DIGITS[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 

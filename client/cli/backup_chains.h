@@ -5,7 +5,6 @@
 #ifndef CLIENT_CLI_BACKUP_CHAINS_H
 #define CLIENT_CLI_BACKUP_CHAINS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

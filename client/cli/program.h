@@ -72,10 +72,10 @@ struct common_flags {
 
 /** For commands that move large values. call_open() passes it to areg_hubs_set(). */
 #define HUBS_FLAG(call)                                                                                                \
-    {                                                                                                                  \
-        "hubs", 0, FLAG_COUNT, &(call)->flags.hub_count, "COUNT",                                                      \
-            "move large objects and values on up to COUNT cores (default: 1)", 1, AREG_HUB_COUNT_MAX                   \
-    }
+    {"hubs",     0,                                                                                                    \
+     FLAG_COUNT, &(call)->flags.hub_count,                                                                             \
+     "COUNT",    "move large objects and values on up to COUNT cores (default: 1)",                                    \
+     1,          AREG_HUB_COUNT_MAX}
 
 /** One run of one command. main() fills in the first three fields. */
 struct call {

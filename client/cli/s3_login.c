@@ -2,8 +2,8 @@
 
 #include "net/crypto/secret_file.h"
 
-_Static_assert((int)WHY_TEXT_BYTES >= (int)SECRET_FILE_WHY_BYTES, "its messages must fit");
-_Static_assert(S3_NEW_ACCESS_KEY_BYTES + S3_NEW_SECRET_KEY_BYTES < SECRET_TEXT_BYTES, "one secret gives both keys");
+static_assert((int)WHY_TEXT_BYTES >= (int)SECRET_FILE_WHY_BYTES, "its messages must fit");
+static_assert(S3_NEW_ACCESS_KEY_BYTES + S3_NEW_SECRET_KEY_BYTES < SECRET_TEXT_BYTES, "one secret gives both keys");
 
 enum areg_error s3_create_users(const char *path, const char *name, struct s3_keys *keys, char why[WHY_TEXT_BYTES])
 {

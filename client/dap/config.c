@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define PARTS_ALL UINT32_MAX
-_Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
+static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
 int ballot_compare(struct ballot a, struct ballot b)
 {

@@ -8,7 +8,6 @@
 #ifndef CLIENT_ENGINE_BASES_H
 #define CLIENT_ENGINE_BASES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client;

@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_POLL, "all slots must fit an operation's id");
-_Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
+static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_POLL, "all slots must fit an operation's id");
+static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
 #define LOOKUP_NS UINT64_C(10000000000)

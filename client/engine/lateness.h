@@ -5,7 +5,6 @@
 #ifndef CLIENT_ENGINE_LATENESS_H
 #define CLIENT_ENGINE_LATENESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client;

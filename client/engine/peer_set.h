@@ -4,7 +4,6 @@
 
 #include "core/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CLIENT_PEER_COUNT_MAX = 2 * HOST_COUNT_MAX };

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-_Static_assert(AREG_ENCRYPTION_BYTES == ENVELOPE_HEADER_BYTES, "areg.h states the overhead");
-_Static_assert((int)CIPHER_WHY_BYTES <= (int)VALUE_KEYS_WHY_BYTES, "error texts are passed through");
+static_assert(AREG_ENCRYPTION_BYTES == ENVELOPE_HEADER_BYTES, "areg.h states the overhead");
+static_assert((int)CIPHER_WHY_BYTES <= (int)VALUE_KEYS_WHY_BYTES, "error texts are passed through");
 
 #define RELOAD_NS UINT64_C(1000000000)
 

@@ -8,8 +8,8 @@
 #include <sodium/utils.h>
 #include <string.h>
 
-_Static_assert((int)ENVELOPE_KEY_ID_BYTES == VALUE_KEY_ID_BYTES && (int)ENVELOPE_TAG_BYTES == CIPHER_TAG_BYTES,
-               "the header has room for both");
+static_assert((int)ENVELOPE_KEY_ID_BYTES == VALUE_KEY_ID_BYTES && (int)ENVELOPE_TAG_BYTES == CIPHER_TAG_BYTES,
+              "the header has room for both");
 
 /* The key is used for one message, so the nonce stays zero. */
 static void derive_key(const struct envelope_context *context, const struct envelope_header *header)

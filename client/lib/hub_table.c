@@ -38,7 +38,7 @@ static void init_lock(struct hub *hub)
 /* ---------------------------------------------------------------- fork() */
 
 /* Which locks before_fork() has taken. No other code holds the locks of two hubs. */
-static _Thread_local struct {
+static thread_local struct {
     bool has_process;
     bool has_hub[HUB_COUNT_MAX];
 } forking;

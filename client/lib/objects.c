@@ -12,8 +12,8 @@ struct areg_object {
     struct blocking_call stream;
 };
 
-_Static_assert(sizeof(void *) != 8 || sizeof(struct areg_object_info) == 136,
-               "a listing lends programs an array of these, so the struct cannot grow");
+static_assert(sizeof(void *) != 8 || sizeof(struct areg_object_info) == 136,
+              "a listing lends programs an array of these, so the struct cannot grow");
 
 bool object_options_copy(struct areg_object_options *to, const struct areg_object_options *options)
 {

@@ -20,7 +20,7 @@
 
 /* A public id is a generation and the ticket's number, so that no id is used twice. */
 enum { TICKET_NUMBER_BITS = 12 };
-_Static_assert(INFLIGHT_MAX <= 1 << TICKET_NUMBER_BITS, "a ticket's number must fit its bits");
+static_assert(INFLIGHT_MAX <= 1 << TICKET_NUMBER_BITS, "a ticket's number must fit its bits");
 
 struct ticket *ticket_find(struct areg_client *client, uint64_t id)
 {

@@ -55,7 +55,7 @@ struct lent {
     void *arg;
 };
 
-static _Thread_local struct {
+static thread_local struct {
     unsigned hold_count;
     unsigned depth; /* nesting depth of the application's free functions */
     struct lent *first;

@@ -9,7 +9,6 @@
 #include "core/base/buffer.h"
 
 #include <areg.h>
-#include <stdbool.h>
 
 /**
  * Make a value from the pieces of a read, leaving out empty ones. Returns NULL if out of memory. Takes the pieces'

@@ -8,8 +8,8 @@
 static const char magic[] = "areglog\1";
 enum { MAGIC_BYTES = sizeof magic - 1, ENTRY_BYTES_MIN = 14 };
 
-_Static_assert((LOG_OVERFILL_FACTOR * LOG_PART_BYTES) / ENTRY_BYTES_MIN + AREG_LOG_BATCH_MAX < LOG_PLACE_END,
-               "a place must fit its bits");
+static_assert((LOG_OVERFILL_FACTOR * LOG_PART_BYTES) / ENTRY_BYTES_MIN + AREG_LOG_BATCH_MAX < LOG_PLACE_END,
+              "a place must fit its bits");
 
 static bool get_flag(struct bytes_reader *reader)
 {

@@ -2,7 +2,6 @@
 #ifndef CORE_BASE_ARRAY_H
 #define CORE_BASE_ARRAY_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 /** Make room for one more element after `count`. Returns false if out of memory; the array is then unchanged. */

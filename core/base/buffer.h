@@ -7,7 +7,6 @@
 #ifndef CORE_BASE_BUFFER_H
 #define CORE_BASE_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 
 #include "core/base/buffer.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 struct bytes_writer {

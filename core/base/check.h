@@ -7,7 +7,7 @@
 #define CORE_BASE_CHECK_H
 
 /** Print the failed claim and abort. */
-_Noreturn void check_failed(const char *claim, const char *file, int line);
+[[noreturn]] void check_failed(const char *claim, const char *file, int line);
 
 #define CHECK(claim) ((claim) ? (void)0 : check_failed(#claim, __FILE__, __LINE__))
 

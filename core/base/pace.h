@@ -7,7 +7,6 @@
 #ifndef CORE_BASE_PACE_H
 #define CORE_BASE_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

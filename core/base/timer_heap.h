@@ -4,7 +4,6 @@
 
 #include "core/base/error.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

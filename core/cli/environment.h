@@ -4,7 +4,6 @@
 
 #include "core/text/why.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /** The names of the variables that set a host's identity, files and addresses. */

@@ -4,7 +4,6 @@
 #ifndef CORE_CLI_TABLE_H
 #define CORE_CLI_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

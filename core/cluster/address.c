@@ -4,7 +4,6 @@
 #include "core/cluster/config.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,8 +7,6 @@
 
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 enum address_scope {
     ADDRESS_ANYWHERE,    /* any other IP address or name; names are not resolved here */
     ADDRESS_LOOPBACK,    /* reaches only the local machine */

@@ -11,17 +11,17 @@
 
 /* The second format adds each pool's kind. Only a map with a decided pool uses it, so others keep their digest. */
 enum { CLUSTER_FORMAT = 1, CLUSTER_FORMAT_DECIDED = 2 };
-_Static_assert(POOL_PLAIN == 0 && POOL_DECIDED == 1 && POOL_TRANSACTIONAL == 2, "these numbers are stored");
+static_assert(POOL_PLAIN == 0 && POOL_DECIDED == 1 && POOL_TRANSACTIONAL == 2, "these numbers are stored");
 
 enum {
     HOST_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 2 + HOST_ID_BYTES_MAX,
     POOL_ENCODED_BYTES_MAX = 2 + POOL_NAME_BYTES_MAX + 2 + POOL_PREFIX_BYTES_MAX + 4 + 2 + 2 + MEMBER_COUNT_MAX + 1,
 };
-_Static_assert(1 + 2 + CLUSTER_NAME_BYTES_MAX + 2 + HOST_COUNT_MAX * HOST_ENCODED_BYTES_MAX + 2 +
-                       POOL_COUNT_MAX * POOL_ENCODED_BYTES_MAX <=
-                   CLUSTER_ENCODED_BYTES_MAX,
-               "every possible cluster must fit");
-_Static_assert(HOST_COUNT_MAX - 1 <= UINT8_MAX, "a pool names its members' positions in one byte each");
+static_assert(1 + 2 + CLUSTER_NAME_BYTES_MAX + 2 + HOST_COUNT_MAX * HOST_ENCODED_BYTES_MAX + 2 +
+                      POOL_COUNT_MAX * POOL_ENCODED_BYTES_MAX <=
+                  CLUSTER_ENCODED_BYTES_MAX,
+              "every possible cluster must fit");
+static_assert(HOST_COUNT_MAX - 1 <= UINT8_MAX, "a pool names its members' positions in one byte each");
 
 static uint8_t format_of(const struct cluster *cluster)
 {
@@ -61,7 +61,7 @@ size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_by
 }
 
 #define NAME_RULE "1..32 letters, digits, '-', '_' or '.', and begin with a letter or digit"
-_Static_assert(HOST_ID_BYTES_MAX == 32 && POOL_NAME_BYTES_MAX == 32, "as NAME_RULE says");
+static_assert(HOST_ID_BYTES_MAX == 32 && POOL_NAME_BYTES_MAX == 32, "as NAME_RULE says");
 
 static enum areg_error settle_hosts(const struct cluster *cluster, char why[CLUSTER_WHY_BYTES])
 {

@@ -12,7 +12,6 @@
 #include "core/cluster/quorum.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /**

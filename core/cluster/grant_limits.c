@@ -40,7 +40,7 @@ static bool add(struct grant *grant, const char *mark, const char *text)
 
 const char *grant_set(struct grant *grant, const struct grant_limits *limits)
 {
-    _Static_assert(GRANT_PREFIX_COUNT_MAX == 8 && GRANT_PREFIX_BYTES_MAX - (sizeof key_mark - 1) == 123, "see below");
+    static_assert(GRANT_PREFIX_COUNT_MAX == 8 && GRANT_PREFIX_BYTES_MAX - (sizeof key_mark - 1) == 123, "see below");
     grant->prefix_count = 0;
     if (limits->pool_count + limits->prefix_count > GRANT_PREFIX_COUNT_MAX)
         return "a key can have at most 8 pools and prefixes together";

@@ -16,11 +16,11 @@ enum {
     POOL_BYTES_MAX = 2 + POOL_NAME_BYTES_MAX + 2 + POOL_PREFIX_BYTES_MAX + 4 + 2 + 4 + 2 + 1 + 1 + HOST_COUNT_MAX / 8,
     SHARD_BYTES_MAX = 4 + MEMBER_COUNT_MAX,
 };
-_Static_assert(HEAD_BYTES_MAX + HOST_COUNT_MAX * HOST_BYTES_MAX + (POOL_COUNT_MAX + 1) * POOL_BYTES_MAX +
-                       (MAP_SHARD_COUNT_MAX + 1) * SHARD_BYTES_MAX <=
-                   MAP_ENCODED_BYTES_MAX,
-               "every possible map must fit");
-_Static_assert((int)SHARD_COUNT_MAX <= MAP_SHARD && (int)MAP_SHARD_COUNT_MAX <= POOL_SHARD_SPAN, "numbers must differ");
+static_assert(HEAD_BYTES_MAX + HOST_COUNT_MAX * HOST_BYTES_MAX + (POOL_COUNT_MAX + 1) * POOL_BYTES_MAX +
+                      (MAP_SHARD_COUNT_MAX + 1) * SHARD_BYTES_MAX <=
+                  MAP_ENCODED_BYTES_MAX,
+              "every possible map must fit");
+static_assert((int)SHARD_COUNT_MAX <= MAP_SHARD && (int)MAP_SHARD_COUNT_MAX <= POOL_SHARD_SPAN, "numbers must differ");
 
 enum pool_flag {
     FLAG_DECIDED = 1 << 0,
@@ -35,7 +35,7 @@ enum pool_flag {
  * top bits of the first shard's `index_min`. Its clients then keep their other pools.
  */
 enum { EC_K_SHIFT = 27, INDEX_MIN_MASK = (1 << EC_K_SHIFT) - 1 };
-_Static_assert(MEMBER_COUNT_MAX - 1 <= UINT32_MAX >> EC_K_SHIFT, "every K must fit");
+static_assert(MEMBER_COUNT_MAX - 1 <= UINT32_MAX >> EC_K_SHIFT, "every K must fit");
 
 /* ---------------------------------------------------------------- life */
 

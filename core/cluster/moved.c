@@ -48,7 +48,7 @@ const char *moved_add(struct moved *moved, const char *text, size_t text_bytes)
     return NULL;
 }
 
-_Static_assert(HOST_COUNT_MAX == 256 && HOST_ID_BYTES_MAX == 32, "the sentences above have these limits");
+static_assert(HOST_COUNT_MAX == 256 && HOST_ID_BYTES_MAX == 32, "the sentences above have these limits");
 
 const char *moved_add_list(struct moved *moved, const char *list, struct slice *culprit)
 {

@@ -7,7 +7,6 @@
 #include "core/base/check.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** A set of members of one configuration, by their position. */

@@ -10,8 +10,8 @@
 /* ---------------------------------------------------------------- the field */
 
 /* A value has words of the form NAME=TEXT, with numbers in hexadecimal. Readers skip unknown words. */
-_Static_assert(ADDRESS_BYTES_MAX + HOST_ID_BYTES_MAX + 9 * POOL_COUNT_MAX + 160 <= SETTINGS_VALUE_BYTES_MAX,
-               "the longest record must fit");
+static_assert(ADDRESS_BYTES_MAX + HOST_ID_BYTES_MAX + 9 * POOL_COUNT_MAX + 160 <= SETTINGS_VALUE_BYTES_MAX,
+              "the longest record must fit");
 
 static struct settings_field field_of(const struct host_id *id)
 {

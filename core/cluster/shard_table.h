@@ -2,7 +2,6 @@
 #ifndef CORE_CLUSTER_SHARD_TABLE_H
 #define CORE_CLUSTER_SHARD_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -14,7 +13,7 @@ struct shard_table {
     struct shard_entry {
         uint32_t shard;
         void *slot;
-    } * entries; /* `count` of them, by ascending shard; adding or removing a shard moves them */
+    } *entries; /* `count` of them, by ascending shard; adding or removing a shard moves them */
 };
 
 /** What the slots own must have been freed. */

@@ -2,7 +2,6 @@
 #ifndef CORE_OS_CLOCK_ID_H
 #define CORE_OS_CLOCK_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** A hash of the kernel's boot id and of the time namespace's offset. Never 0. */

@@ -3,7 +3,6 @@
 #define CORE_OS_PROGRAM_PATH_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /** The directory of the running program. */

@@ -10,7 +10,6 @@
 #include "core/base/error.h"
 
 #include <limits.h>
-#include <stdbool.h>
 
 /** Only the first two kinds may be replaced; the others are written to. */
 enum file_kind {

@@ -1,7 +1,6 @@
 #include "core/os/shown_path.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-_Static_assert(sizeof(struct envelope_header) == ENVELOPE_HEADER_BYTES, "the header is stored as it is");
+static_assert(sizeof(struct envelope_header) == ENVELOPE_HEADER_BYTES, "the header is stored as it is");
 
 static const uint8_t no_log_mark[] = {'d', 'a', 't', 'a'};
 

@@ -52,7 +52,7 @@ uint64_t key_hash(struct slice key)
 /* Uses the high bits of the hash, because the low bits choose the shard. */
 unsigned key_part(struct slice key)
 {
-    _Static_assert(TRANSFER_PART_COUNT == 32, "five bits of the hash");
+    static_assert(TRANSFER_PART_COUNT == 32, "five bits of the hash");
     return (unsigned)(key_hash(key) >> 59);
 }
 

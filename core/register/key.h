@@ -10,8 +10,6 @@
 #include "core/base/buffer.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 struct key_sort_form {
     uint8_t at[KEY_SORT_BYTES_MAX];
     uint16_t bytes;

@@ -9,7 +9,6 @@
 
 #include "core/base/minmax.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tag {

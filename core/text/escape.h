@@ -4,7 +4,6 @@
 #ifndef CORE_TEXT_ESCAPE_H
 #define CORE_TEXT_ESCAPE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -14,7 +14,6 @@
 #ifndef CORE_TEXT_JSON_WRITER_H
 #define CORE_TEXT_JSON_WRITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

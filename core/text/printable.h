@@ -2,7 +2,6 @@
 #ifndef CORE_TEXT_PRINTABLE_H
 #define CORE_TEXT_PRINTABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /** How many bytes at `text` a terminal must not see: 0, 1, or 2 for U+0080 to U+009F. */

@@ -4,7 +4,6 @@
 #ifndef CORE_TEXT_SAVED_H
 #define CORE_TEXT_SAVED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /** The length of the UTF-8 byte-order mark that the text begins with; 0: it has none. */

@@ -2,7 +2,6 @@
 
 #include "core/base/check.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #ifndef CORE_TEXT_UTF8_H
 #define CORE_TEXT_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /** Whether the bytes are well-formed UTF-8 (RFC 3629: shortest form, no surrogates). */

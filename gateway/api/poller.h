@@ -4,7 +4,6 @@
 #ifndef GATEWAY_API_POLLER_H
 #define GATEWAY_API_POLLER_H
 
-#include <stdbool.h>
 #include <sys/epoll.h>
 
 enum poll_kind { POLL_INPUT = EPOLLIN, POLL_HANG_UP = EPOLLRDHUP };

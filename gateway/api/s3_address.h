@@ -5,8 +5,6 @@
 #ifndef GATEWAY_API_S3_ADDRESS_H
 #define GATEWAY_API_S3_ADDRESS_H
 
-#include <stdbool.h>
-
 /** In the spelling of browsers, which a signature must match: in small letters, and without a default port. */
 struct origin {
     bool has_tls;

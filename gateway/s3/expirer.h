@@ -6,7 +6,6 @@
 #define GATEWAY_S3_EXPIRER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /** Zeroed before its start. */

@@ -194,7 +194,7 @@ bool bucket_set(struct bucket *bucket, enum setting setting, struct slice docume
     for (struct slice other; next_setting(&reader, &found, &other);)
         if (found != setting)
             put_setting(&writer, found, other);
-    bucket->setting_mask &= (uint8_t) ~(1U << setting);
+    bucket->setting_mask &= (uint8_t)~(1U << setting);
     if (document.bytes > 0) {
         put_setting(&writer, (uint8_t)setting, document);
         bucket->setting_mask |= (uint8_t)(1U << setting);

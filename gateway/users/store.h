@@ -26,9 +26,7 @@ struct user_place {
 
 #define USER_PLACE_FLAGS(place)                                                                                        \
     {"users-key", 0, FLAG_TEXT, &(place)->key_path, "FILE", "the key that seals the users in the cluster", 0, 0},      \
-    {                                                                                                                  \
-        "users-pool", 0, FLAG_TEXT, &(place)->pool, "NAME", "the pool of these users (default: users)", 0, 0           \
-    }
+        {"users-pool", 0, FLAG_TEXT, &(place)->pool, "NAME", "the pool of these users (default: users)", 0, 0}
 
 /** A zeroed view has no table yet. */
 struct user_view {

@@ -8,7 +8,7 @@
 
 #define RIGHTS_FIELDS "admin create_buckets read append write rights"
 
-_Static_assert(sizeof(struct token_digest) == crypto_hash_sha256_BYTES, "it is a SHA-256");
+static_assert(sizeof(struct token_digest) == crypto_hash_sha256_BYTES, "it is a SHA-256");
 
 struct token_digest token_digest_of(struct slice token)
 {

@@ -27,10 +27,7 @@ struct up_flags {
     const char *aregd;
 };
 
-#define UP_FLAGS_DEFAULT                                                                                               \
-    {                                                                                                                  \
-        .host_count = UINT64_MAX, .delta = UINT64_MAX, .shard_count = UINT64_MAX                                       \
-    }
+#define UP_FLAGS_DEFAULT {.host_count = UINT64_MAX, .delta = UINT64_MAX, .shard_count = UINT64_MAX}
 
 /** Rows for a command's table of flags. */
 #define UP_FLAGS(up)                                                                                                    \
@@ -63,10 +60,8 @@ struct up_flags {
         {"spare", 0, FLAG_SWITCH, &(up)->has_spares, NULL, "leave the hosts empty that the code does not take", 0, 0},  \
         {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},     \
         {"sync", 0, FLAG_TEXT, &(up)->sync, "MODE", "batch or none (default: batch)", 0, 0},                            \
-    {                                                                                                                   \
-        "aregd", 0, FLAG_TEXT, &(up)->aregd, "PATH", "the program aregd (default: beside this one, else in PATH)", 0,   \
-            0                                                                                                           \
-    }
+        {"aregd", 0, FLAG_TEXT, &(up)->aregd, "PATH", "the program aregd (default: beside this one, else in PATH)",     \
+         0,       0}
 
 /**
  * Start a new cluster, or the stopped hosts of an existing one. Prints its own messages, and leaves the cluster

@@ -13,7 +13,7 @@
 
 #define USER_NAME "lab"
 
-_Static_assert((int)LOCAL_WHY_BYTES >= (int)SECRET_FILE_WHY_BYTES, "its messages must fit");
+static_assert((int)LOCAL_WHY_BYTES >= (int)SECRET_FILE_WHY_BYTES, "its messages must fit");
 
 enum areg_error local_gateway_find(struct local_services services, char program[PATH_MAX], char why[LOCAL_WHY_BYTES])
 {

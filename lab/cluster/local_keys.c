@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-_Static_assert((int)WHY_TEXT_BYTES >= (int)KEY_FILE_WHY_BYTES, "its messages must fit");
+static_assert((int)WHY_TEXT_BYTES >= (int)KEY_FILE_WHY_BYTES, "its messages must fit");
 
 static const char notice[] = "# Written by areg-lab whenever it starts hosts; changes to this file are lost.\n";
 

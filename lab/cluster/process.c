@@ -220,8 +220,8 @@ struct streams {
 };
 
 /* Runs in the child, so it may call only functions that are safe after fork(). */
-_Noreturn static void become(char *const argv[], char *const variables[], enum process_bond bond, pid_t parent,
-                             struct streams streams)
+[[noreturn]] static void become(char *const argv[], char *const variables[], enum process_bond bond, pid_t parent,
+                                struct streams streams)
 {
     if (bond == PROCESS_ENDS_WITH_US)
         prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)SCALE_WORD_BYTES == (int)TRIAL_NAME_BYTES, "the words of a larger cluster fit");
+static_assert((int)SCALE_WORD_BYTES == (int)TRIAL_NAME_BYTES, "the words of a larger cluster fit");
 
 static const char *const backend_names[] = {
     [EXPERIMENT_LOCAL] = "local", [EXPERIMENT_SIM] = "sim", [EXPERIMENT_SCALE] = "scale", NULL};

@@ -109,7 +109,7 @@ static const struct setting settings[] = {
 };
 
 #define SETTING_COUNT_NOW (sizeof settings / sizeof settings[0])
-_Static_assert(SETTING_COUNT_NOW < SETTING_COUNT_MAX, "lists of names end with a NULL");
+static_assert(SETTING_COUNT_NOW < SETTING_COUNT_MAX, "lists of names end with a NULL");
 
 void settings_defaults(struct trial *trial)
 {

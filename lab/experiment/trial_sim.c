@@ -48,7 +48,7 @@ static uint64_t choose_key(uint64_t turn, struct random_source *random, void *ar
 
 static void spell_event(const struct trial_event *event, struct study_event *to)
 {
-    _Static_assert((int)STUDY_WORDS_BYTES >= (int)TRIAL_WORDS_BYTES, "all words fit");
+    static_assert((int)STUDY_WORDS_BYTES >= (int)TRIAL_WORDS_BYTES, "all words fit");
     *to = (struct study_event){.at_ns = event->at_ns, .kind = event->kind};
     snprintf(to->words, sizeof to->words, "%s", event->words);
     if (event->kind != STUDY_RECONFIGURE && (sscanf(event->host, "s%u", &to->host) != 1 || to->host-- == 0))
@@ -169,7 +169,7 @@ static struct totals total_of(const struct sim_trial *runs)
 
 static void sum_up(const struct sim_trial *run, const struct study_report *report, struct totals totals)
 {
-    _Static_assert(LOAD_READ == 0 && LOAD_WRITE == 1 && LOAD_UPDATE == 2, "the order of late_payload_bytes");
+    static_assert(LOAD_READ == 0 && LOAD_WRITE == 1 && LOAD_UPDATE == 2, "the order of late_payload_bytes");
     struct measurement *result = run->result;
     const double value_bytes = (double)run->trial->value_bytes;
     const double all_bytes = totals.data_bytes;
@@ -258,9 +258,9 @@ static enum areg_error run_study(const struct sim_trial *runs, const struct stud
 enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struct measurement *result,
                               char why[WHY_TEXT_BYTES])
 {
-    _Static_assert((int)STUDY_WHY_BYTES <= (int)WHY_TEXT_BYTES && (int)STUDY_EVENT_MAX >= (int)TRIAL_EVENT_MAX &&
-                       (int)STUDY_LOAD_MAX >= (int)TRIAL_GROUP_MAX,
-                   "a study fits a trial");
+    static_assert((int)STUDY_WHY_BYTES <= (int)WHY_TEXT_BYTES && (int)STUDY_EVENT_MAX >= (int)TRIAL_EVENT_MAX &&
+                      (int)STUDY_LOAD_MAX >= (int)TRIAL_GROUP_MAX,
+                  "a study fits a trial");
     const unsigned count = trial_load_count(trial);
     struct sim_trial runs[TRIAL_GROUP_MAX];
     struct study_options *options = calloc(count, sizeof *options);

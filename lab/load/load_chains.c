@@ -12,7 +12,7 @@
 #include <string.h>
 
 static const struct tag MAGIC = {.z = UINT64_C(0x736e69616863)}; /* starts a value; those of the fill have none */
-_Static_assert(sizeof(struct tag) == LOAD_CHAIN_BYTES_PER_KEY, "a value has a tag for each key");
+static_assert(sizeof(struct tag) == LOAD_CHAIN_BYTES_PER_KEY, "a value has a tag for each key");
 
 struct chain {
     struct load_client *client;

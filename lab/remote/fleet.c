@@ -22,7 +22,7 @@ enum {
     CLEAN_UP_WAIT_MS = 15000,
 };
 
-_Static_assert(RUNNING_PREFIX_BYTES + TRIAL_GROUP_NAME_BYTES <= LOAD_PREFIX_BYTES_MAX + 1, "the prefix of a load fits");
+static_assert(RUNNING_PREFIX_BYTES + TRIAL_GROUP_NAME_BYTES <= LOAD_PREFIX_BYTES_MAX + 1, "the prefix of a load fits");
 
 /* A site, and the way to it. */
 struct post {

@@ -21,7 +21,7 @@
 
 enum { END_WAIT_MS = 5000, FILL_WAIT_MS = 1000 };
 
-_Static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
+static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
 
 struct site_load {
     struct load *load; /* NULL: the group has no clients here */

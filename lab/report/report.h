@@ -5,8 +5,6 @@
 #ifndef LAB_REPORT_REPORT_H
 #define LAB_REPORT_REPORT_H
 
-#include <stdbool.h>
-
 struct report_order {
     const char *const *run_dirs;
     unsigned run_count;

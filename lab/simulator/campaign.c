@@ -23,7 +23,7 @@ struct news {
     struct sim_report report;
 };
 
-_Static_assert(sizeof(struct news) <= 4096, "a result must fit into one atomic write to a pipe");
+static_assert(sizeof(struct news) <= 4096, "a result must fit into one atomic write to a pipe");
 
 struct campaign_worker {
     pid_t pid; /* 0: not running */
@@ -95,7 +95,7 @@ static bool write_state(struct campaign *campaign)
 
 /* ---------------------------------------------------------------- workers */
 
-_Noreturn static void work(const struct sim_options *with, int order_fd, int news_fd, int says_fd)
+[[noreturn]] static void work(const struct sim_options *with, int order_fd, int news_fd, int says_fd)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* results are useless without the parent */
     dup2(says_fd, STDERR_FILENO);

@@ -6,7 +6,6 @@
 #ifndef NET_CRYPTO_BINDINGS_H
 #define NET_CRYPTO_BINDINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /**

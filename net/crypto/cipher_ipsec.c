@@ -10,7 +10,6 @@
 #include <intel-ipsec-mb.h>
 #include <sodium/crypto_verify_16.h>
 #include <sodium/utils.h>
-#include <stdalign.h>
 #include <stdlib.h>
 
 struct direction {
@@ -43,10 +42,10 @@ static void copy_functions(const IMB_MGR *manager)
 
 static bool load(char why[CIPHER_WHY_BYTES])
 {
-    __typeof__(imb_get_version) *get_version;
-    __typeof__(alloc_mb_mgr) *create_manager;
-    __typeof__(init_mb_mgr_auto) *init_manager;
-    __typeof__(free_mb_mgr) *destroy_manager;
+    typeof(imb_get_version) *get_version;
+    typeof(alloc_mb_mgr) *create_manager;
+    typeof(init_mb_mgr_auto) *init_manager;
+    typeof(free_mb_mgr) *destroy_manager;
     const struct cipher_import imports[] = {{"imb_get_version", &get_version},
                                             {"alloc_mb_mgr", &create_manager},
                                             {"init_mb_mgr_auto", &init_manager},

@@ -11,12 +11,12 @@
 #include <string.h>
 
 static struct {
-    __typeof__(EVP_CIPHER_CTX_new) *create;
-    __typeof__(EVP_CIPHER_CTX_free) *destroy;
-    __typeof__(EVP_CIPHER_CTX_ctrl) *control;
-    __typeof__(EVP_CipherInit_ex) *init;
-    __typeof__(EVP_CipherUpdate) *update;
-    __typeof__(EVP_CipherFinal_ex) *finalize;
+    typeof(EVP_CIPHER_CTX_new) *create;
+    typeof(EVP_CIPHER_CTX_free) *destroy;
+    typeof(EVP_CIPHER_CTX_ctrl) *control;
+    typeof(EVP_CipherInit_ex) *init;
+    typeof(EVP_CipherUpdate) *update;
+    typeof(EVP_CipherFinal_ex) *finalize;
     OSSL_LIB_CTX *library_context; /* our own: the default one has the application's providers and properties */
     EVP_CIPHER *algorithm;
 } openssl;
@@ -36,9 +36,9 @@ static EVP_CIPHER_CTX *context_of(struct cipher *cipher)
 
 static bool load(char why[CIPHER_WHY_BYTES])
 {
-    __typeof__(OPENSSL_init_crypto) *init_library;
-    __typeof__(OSSL_LIB_CTX_new) *create_library_context;
-    __typeof__(EVP_CIPHER_fetch) *fetch;
+    typeof(OPENSSL_init_crypto) *init_library;
+    typeof(OSSL_LIB_CTX_new) *create_library_context;
+    typeof(EVP_CIPHER_fetch) *fetch;
     const struct cipher_import imports[] = {{"OPENSSL_init_crypto", &init_library},
                                             {"OSSL_LIB_CTX_new", &create_library_context},
                                             {"EVP_CIPHER_fetch", &fetch},

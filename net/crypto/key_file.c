@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert((int)KEY_FILE_WHY_BYTES == (int)SECRET_FILE_WHY_BYTES, "error texts are passed through");
+static_assert((int)KEY_FILE_WHY_BYTES == (int)SECRET_FILE_WHY_BYTES, "error texts are passed through");
 
 enum areg_error key_pair_generate(struct key_pair *pair, const char *name)
 {

@@ -2,7 +2,6 @@
 
 #include "core/text/utf8.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* One malformed line would make Prometheus drop the whole page. */

@@ -4,7 +4,6 @@
 #ifndef NET_DAEMON_IDLE_METER_H
 #define NET_DAEMON_IDLE_METER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct idle_meter {

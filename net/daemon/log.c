@@ -17,7 +17,7 @@
 
 static const char *const LEVEL_NAMES[] = {"error", "warn", "info", "debug"};
 
-_Static_assert(sizeof LEVEL_NAMES / sizeof LEVEL_NAMES[0] == LOG_LEVEL_COUNT, "every level has a name");
+static_assert(sizeof LEVEL_NAMES / sizeof LEVEL_NAMES[0] == LOG_LEVEL_COUNT, "every level has a name");
 
 const char *log_level_name(enum log_level level)
 {

@@ -12,7 +12,6 @@
 #include "core/base/error.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-_Static_assert(LINK_WINDOW_BYTES_MAX >= 2 * WHOLE_PIECE_FACTOR * PIECE_BYTES_MAX, "the window holds two pieces");
-_Static_assert(sizeof(struct peer_link) < 1024, "a host has thousands of them");
+static_assert(LINK_WINDOW_BYTES_MAX >= 2 * WHOLE_PIECE_FACTOR * PIECE_BYTES_MAX, "the window holds two pieces");
+static_assert(sizeof(struct peer_link) < 1024, "a host has thousands of them");
 
 /* ---------------------------------------------------------------- creation and restart */
 

@@ -11,8 +11,6 @@
 #include "core/base/error.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 struct room;
 struct peer_link;
 

@@ -9,7 +9,6 @@
 #ifndef NET_LINK_THROTTLE_H
 #define NET_LINK_THROTTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** Operations on values up to this size are small. */

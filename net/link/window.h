@@ -6,7 +6,6 @@
 #ifndef NET_LINK_WINDOW_H
 #define NET_LINK_WINDOW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #include "core/base/error.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 /** Size of the error text for an address that cannot be bound or connected to. */
 enum { NET_WHY_BYTES = 256 };
 

@@ -25,7 +25,6 @@
 #include "net/socket/keyring.h"
 #include "net/wire/packet.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dealers;

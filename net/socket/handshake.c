@@ -8,8 +8,8 @@
 static const uint8_t PROLOGUE[] = "\377aregdoor\177aregseal";
 enum { WORD_BYTES = 8, VERDICT_BYTES = 2 };
 
-_Static_assert(sizeof PROLOGUE - 1 == ZMTP_SIGNATURE_BYTES + WORD_BYTES, "the prologue has two parts");
-_Static_assert((int)NOISE_PAYLOAD_BYTES == HOST_ID_BYTES_MAX, "the payload is a host's id");
+static_assert(sizeof PROLOGUE - 1 == ZMTP_SIGNATURE_BYTES + WORD_BYTES, "the prologue has two parts");
+static_assert((int)NOISE_PAYLOAD_BYTES == HOST_ID_BYTES_MAX, "the payload is a host's id");
 
 /*
  *   client   SIGNATURE --> SECOND --> VERDICT

@@ -8,8 +8,6 @@
 #include "core/base/error.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 enum { LOOKUP_NUMBER_MAX = 8 };
 
 /** Addresses of one host, "tcp://127.0.0.1:7600" or "tcp://[::1]:7600", the preferred one first. */

@@ -10,8 +10,6 @@
 
 #include "net/wire/packet.h"
 
-#include <stdbool.h>
-
 enum { ZMTP_GREETING_BYTES = 64, ZMTP_HELLO_BYTES = 107, ZMTP_HEAD_BYTES_MAX = 9 };
 /* The greeting begins with a signature, and one byte for the version. */
 enum { ZMTP_SIGNATURE_BYTES = 10, ZMTP_VERSION = 3 };

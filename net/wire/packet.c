@@ -19,7 +19,7 @@ enum { HEADER_BYTES_FIRST = 1 << 10 };
 /* Space is reserved before the messages for the greeting and the line, which are written last. */
 enum { GREETING_BYTES = 7, PREFIX_BYTES = GREETING_BYTES + LINE_ENCODED_BYTES_MAX };
 
-_Static_assert((int)HEADER_BYTES_FIRST > PREFIX_BYTES + SEAL_BYTES, "the smallest header must hold prefix and seal");
+static_assert((int)HEADER_BYTES_FIRST > PREFIX_BYTES + SEAL_BYTES, "the smallest header must hold prefix and seal");
 
 enum direction {
     DIRECTION_NONE = 0, /* no message yet */

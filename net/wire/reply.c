@@ -443,9 +443,9 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
 }
 
 #define FITS_HELLO(body) (sizeof(struct body) <= sizeof(struct hello_reply))
-_Static_assert(FITS_HELLO(consensus_reply) && FITS_HELLO(transfer_progress) && FITS_HELLO(settle_reply) &&
-                   FITS_HELLO(watch_reply),
-               "clear_without_entries() clears these");
+static_assert(FITS_HELLO(consensus_reply) && FITS_HELLO(transfer_progress) && FITS_HELLO(settle_reply) &&
+                  FITS_HELLO(watch_reply),
+              "clear_without_entries() clears these");
 
 /* The entries take 4 KiB, and few of them are used. */
 static void clear_without_entries(struct reply *reply)

@@ -4,8 +4,6 @@
 
 #include "core/base/exit_code.h"
 
-#include <stdbool.h>
-
 /** Returns a signalfd; -1 on failure, and then a signal ends the program. Signals ignored at startup stay ignored. */
 int signals_open(void);
 /** Whether a signal has arrived since the last call. */

@@ -5,7 +5,6 @@
 #include "core/cluster/figures.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A peer counts as unreachable when it has missed two greetings, and a second has passed. */

@@ -2,8 +2,6 @@
 #ifndef RECONFIG_HEALTH_MEMBER_STATE_H
 #define RECONFIG_HEALTH_MEMBER_STATE_H
 
-#include <stdbool.h>
-
 /** Of a host's states in several configurations, the later constant is shown. */
 enum member_state {
     MEMBER_UNASKED, /* the rebalancer has not greeted it yet */

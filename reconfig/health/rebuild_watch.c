@@ -7,7 +7,7 @@
 
 enum { OUTAGE_SHARE = 4 }; /* more than a quarter of the hosts */
 
-_Static_assert((int)REMOVED_COUNT_MAX <= (int)HOST_COUNT_MAX, "a host_set has room for the awaited hosts");
+static_assert((int)REMOVED_COUNT_MAX <= (int)HOST_COUNT_MAX, "a host_set has room for the awaited hosts");
 
 /* ---------------------------------------------------------------- common causes */
 

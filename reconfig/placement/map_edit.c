@@ -671,7 +671,7 @@ bool map_edit_finish(struct map_edit *edit)
     for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool->shards && edit_of(edit, pool)->is_loose && !(check_host_count(edit, pool) && place(edit, pool)))
             return false;
-    _Static_assert(sizeof edit->why >= CLUSTER_WHY_BYTES, "the sentence must fit");
+    static_assert(sizeof edit->why >= CLUSTER_WHY_BYTES, "the sentence must fit");
     return check_addresses(edit) && (map_seal(map, edit->why) == AREG_OK || (!edit->why[0] && refuse_memory(edit)));
 }
 

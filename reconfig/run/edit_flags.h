@@ -2,7 +2,6 @@
 #ifndef RECONFIG_RUN_EDIT_FLAGS_H
 #define RECONFIG_RUN_EDIT_FLAGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NOT_GIVEN UINT64_MAX

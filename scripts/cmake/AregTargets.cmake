@@ -5,6 +5,11 @@ include(CheckCSourceCompiles)
 include(CheckPIESupported)
 include(GNUInstallDirs)
 
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+    message(FATAL_ERROR "areg needs GCC 16 or clang 22, or later; this is ${CMAKE_C_COMPILER_ID} "
+            "${CMAKE_C_COMPILER_VERSION}. scripts/toolchain.sh installs one. Then delete ${CMAKE_BINARY_DIR}.")
+endif()
 check_c_source_compiles("#include <features.h>\nchar a[__GLIBC_MINOR__ >= 34 ? 1 : -1]; int main(void) { return 0; }"
                         AREG_HAS_GLIBC)
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux OR NOT AREG_HAS_GLIBC)
@@ -15,7 +20,7 @@ endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -42,6 +47,8 @@ set(AREG_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined o
 add_compile_definitions(_GNU_SOURCE)
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
                     -Wcast-qual -Wwrite-strings -Wvla -Wundef -Wimplicit-fallthrough -fno-strict-aliasing)
+# Otherwise, {0} would clear only the first member of a union, and no padding. clang always clears all of it.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 # Unlike gcc, clang reports a short initializer inside a designated one, where leaving the rest zero is intended.
 add_compile_options($<$<C_COMPILER_ID:Clang>:-Wno-missing-field-initializers>)
 # Programs name their sources from the root of the tree. In scripts/build.sh, ccache makes the paths begin with ../../.

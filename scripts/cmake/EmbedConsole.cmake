@@ -1,5 +1,5 @@
 # Write the files of the console in FOLDER into OUTPUT, as the table of gateway/api/console.h.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(type.html "text/html; charset=utf-8")
 set(type.css "text/css; charset=utf-8")
 set(type.js "text/javascript; charset=utf-8")

@@ -1,6 +1,6 @@
 # Run by every build: write the commit that the tree is at, with "-dirty" if files were changed, into OUTPUT, but only
 # if it is another one than before, so that nothing is compiled anew without need.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 find_package(Git QUIET)
 set(revision unknown)
 if(GIT_FOUND AND EXISTS ${SOURCE_DIR}/.git)

@@ -2,7 +2,7 @@
 #
 # Debian 12's ISA-L for arm64 has text relocations, so the loader must write to its code. MemoryDenyWriteExecute forbids
 # that, and the programs could not start.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 execute_process(COMMAND ${READELF} --dynamic ${LIBRARY} OUTPUT_VARIABLE dynamic_section ERROR_QUIET)
 foreach(unit aregd.service areg-s3.service areg-gateway.service areg-backup.service areg-backup.timer)
     file(READ ${CMAKE_CURRENT_LIST_DIR}/../../configs/systemd/${unit} text)

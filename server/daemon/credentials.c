@@ -3,8 +3,8 @@
 #include "core/cli/allow_file.h"
 #include "net/crypto/cipher.h"
 
-_Static_assert((int)CONF_WHY_BYTES >= (int)KEY_FILE_WHY_BYTES && (int)CONF_WHY_BYTES >= (int)CIPHER_WHY_BYTES,
-               "their messages must fit");
+static_assert((int)CONF_WHY_BYTES >= (int)KEY_FILE_WHY_BYTES && (int)CONF_WHY_BYTES >= (int)CIPHER_WHY_BYTES,
+              "their messages must fit");
 
 static enum areg_error read_list(const char *path, struct allow_list **list, char why[CONF_WHY_BYTES])
 {

@@ -139,6 +139,6 @@ void host_watch_descriptors(struct host *host);
  * Log a failure of the store and exit at once, so that no reply is sent from a state that may be lost. Committed data
  * is safe, and is served again after a restart. After AREG_ECORRUPT the host comes up again at once, fenced.
  */
-_Noreturn void host_fail(const struct host *host, const char *doing, enum areg_error error);
+[[noreturn]] void host_fail(const struct host *host, const char *doing, enum areg_error error);
 
 #endif

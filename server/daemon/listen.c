@@ -13,7 +13,7 @@
 
 enum { RETRY_MS = 500, SLOW_LOOKUP_MS = 2000 };
 
-_Static_assert((int)LOOKUP_NUMBER_MAX <= (int)GATE_LISTENER_COUNT_MAX, "each address of a name gets a socket");
+static_assert((int)LOOKUP_NUMBER_MAX <= (int)GATE_LISTENER_COUNT_MAX, "each address of a name gets a socket");
 
 /* A host that does not listen yet. */
 struct attempt {

@@ -12,6 +12,6 @@ const char *relaunch_cause(void);
 /** The host was told to stop: from now on, relaunch_damaged() only says why, and exits. */
 void relaunch_forbid(void);
 /** Async-signal-safe, and for any thread. If the program cannot be executed, the process says why, and exits. */
-_Noreturn void relaunch_damaged(const char *why);
+[[noreturn]] void relaunch_damaged(const char *why);
 
 #endif

@@ -14,7 +14,7 @@
 
 #define FIELD(unit, name) SETTING_AS_##unit, offsetof(struct settings, name)
 
-_Static_assert(QUEUE_MESSAGE_COUNT_MAX == 4096 && MEMORY_BYTES_MIN == 64 << 20, "the table has these limits as texts");
+static_assert(QUEUE_MESSAGE_COUNT_MAX == 4096 && MEMORY_BYTES_MIN == 64 << 20, "the table has these limits as texts");
 
 // clang-format off
 const struct setting SETTINGS[SETTING_COUNT] = {

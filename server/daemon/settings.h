@@ -14,7 +14,6 @@
 #include "net/daemon/log.h"
 #include "server/tasks/task_status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -9,7 +9,6 @@
 #include "net/wire/packet.h"
 #include "server/replica/write_queue.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* ---------------------------------------------------------------- jobs */

@@ -7,7 +7,7 @@
 #include "server/dap/handoff.h"
 #include "server/dap/list.h"
 
-_Static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
+static_assert(TRANSFER_PART_COUNT == 32, "a bit for each part");
 
 /* ---------------------------------------------------------------- the worker's job */
 

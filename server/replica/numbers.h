@@ -96,7 +96,7 @@ enum {
     REPORT_ITEM_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 4 * 8,
     REPORT_BYTES_MAX = (2 * HEARD_COUNT_MAX + 3) * REPORT_ITEM_BYTES_MAX,
 };
-_Static_assert((int)REPORT_BYTES_MAX <= CLUSTER_ENCODED_BYTES_MAX, "it must fit a value of the store, and a HELLO");
+static_assert((int)REPORT_BYTES_MAX <= CLUSTER_ENCODED_BYTES_MAX, "it must fit a value of the store, and a HELLO");
 
 /**
  * Encode a report into `room`, of REPORT_BYTES_MAX: the sender's own number, and what it has heard of the receiver and

@@ -1,6 +1,6 @@
 #include "server/replica/suspects.h"
 
-_Static_assert((SUSPECT_COUNT_MAX & (SUSPECT_COUNT_MAX - 1)) == 0, "the ring's indexes wrap around");
+static_assert((SUSPECT_COUNT_MAX & (SUSPECT_COUNT_MAX - 1)) == 0, "the ring's indexes wrap around");
 
 void suspects_fini(struct suspects *suspects)
 {

@@ -10,7 +10,6 @@
 #include "core/limits.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 struct suspect {
     uint32_t slot; /* of the configuration; 0: any, because the queue has overflowed */

@@ -9,7 +9,7 @@
 
 enum { ITEM_NONE = UINT32_MAX };
 
-_Static_assert((SWEEP_PENDING_MAX & (SWEEP_PENDING_MAX - 1)) == 0, "positions wrap around with the ring");
+static_assert((SWEEP_PENDING_MAX & (SWEEP_PENDING_MAX - 1)) == 0, "positions wrap around with the ring");
 
 static struct sweep_item *item_at(const struct sweep_queue *queue, uint32_t position)
 {

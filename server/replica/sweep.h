@@ -12,7 +12,6 @@
 #include "core/register/tag.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 struct sweep_item {
     uint32_t slot;

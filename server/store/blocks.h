@@ -17,8 +17,6 @@
 
 #include "core/base/error.h"
 
-#include <stdbool.h>
-
 enum {
     BLOCK_BYTES = 4096,
     /* The most runs for one request: bounds the size of their record, and the writes for one fragment. */

@@ -5,7 +5,6 @@
 #ifndef SERVER_STORE_DISK_BATCH_H
 #define SERVER_STORE_DISK_BATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -18,8 +17,9 @@ enum {
     BUCKET_BITS_MIN = 8,
     /* A quarter of the nodes of one level are also on the next, so this suits 16 million keys. */
     HEIGHT_MAX = 12,
-    DELETION = UINT32_MAX,
 };
+
+enum { DELETION = UINT32_MAX };
 
 struct version {
     const struct version *older;

@@ -54,16 +54,16 @@ enum entry_shape {
     HAS_DUE = 1 << 7,
 };
 
-_Static_assert((ENTRY_FLAGS_ALL & ~ENTRY_FLAG_BITS) == 0, "an entry's flags fit its shape");
+static_assert((ENTRY_FLAGS_ALL & ~ENTRY_FLAG_BITS) == 0, "an entry's flags fit its shape");
 
 /* checksum_value() of no bytes. */
 #define EMPTY_VALUE_DIGEST UINT64_C(0x2d06800538d394c2)
 
 enum { VARINT_BYTES_MAX = 10, VARINT_MORE = 0x80, TAG_BYTES_MAX = VARINT_BYTES_MAX + 8 };
 
-_Static_assert(REGISTER_FIXED_BYTES_MAX == RECORD_SEAL_BYTES + 1 + 2 + 1 + 3 * TAG_BYTES_MAX, "see the layout");
-_Static_assert(REGISTER_ENTRY_BYTES_MAX == 1 + TAG_BYTES_MAX + 8 + 4 + 2 * 4 + VARINT_BYTES_MAX + 2 * 2, "likewise");
-_Static_assert(ENTRY_COUNT_MAX < 1 << 7 && AREG_VALUE_BYTES_MAX < 1 << 28, "their varints have 1 and 4 bytes");
+static_assert(REGISTER_FIXED_BYTES_MAX == RECORD_SEAL_BYTES + 1 + 2 + 1 + 3 * TAG_BYTES_MAX, "see the layout");
+static_assert(REGISTER_ENTRY_BYTES_MAX == 1 + TAG_BYTES_MAX + 8 + 4 + 2 * 4 + VARINT_BYTES_MAX + 2 * 2, "likewise");
+static_assert(ENTRY_COUNT_MAX < 1 << 7 && AREG_VALUE_BYTES_MAX < 1 << 28, "their varints have 1 and 4 bytes");
 
 static struct tag newest_tag(const struct stored_register *of)
 {

@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(SLOT_BYTES + STORE_TIMER_ID_BYTES_MAX + 1 <= TABLE_KEY_BYTES_MAX,
-               "a key and its successor fit the table");
+static_assert(SLOT_BYTES + STORE_TIMER_ID_BYTES_MAX + 1 <= TABLE_KEY_BYTES_MAX,
+              "a key and its successor fit the table");
 
 /* ---------------------------------------------------------------- keys */
 

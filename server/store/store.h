@@ -17,8 +17,6 @@
 #include "core/register/key.h"
 #include "core/register/tag.h"
 
-#include <stdbool.h>
-
 struct store;
 struct store_txn;
 

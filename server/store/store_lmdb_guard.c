@@ -16,7 +16,7 @@ enum { WATCHED_COUNT_MAX = 16 };
 /* Global, because a signal handler takes no context. */
 static _Atomic(store_stop_fn *) stop_process;
 static _Atomic(const struct guard *) watched[WATCHED_COUNT_MAX];
-static _Thread_local const struct guard *volatile entered;
+static thread_local const struct guard *volatile entered;
 static struct sigaction segv_before;
 static struct sigaction bus_before;
 

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-_Static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9, "other releases of LMDB have another layout");
+static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9, "other releases of LMDB have another layout");
 
 static const uint32_t META_MAGIC = 0xBEEFC0DE;
 static const size_t NO_PAGE = SIZE_MAX;

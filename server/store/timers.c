@@ -14,7 +14,7 @@
 
 enum { DUE_BYTES = 8, TIMER_KEY_BYTES_MAX = SLOT_BYTES + STORE_TIMER_ID_BYTES_MAX };
 
-_Static_assert(STORE_TIMER_ID_BYTES_MAX == DUE_BYTES + SLOT_BYTES + KEY_SORT_BYTES_MAX, "a due time and a table key");
+static_assert(STORE_TIMER_ID_BYTES_MAX == DUE_BYTES + SLOT_BYTES + KEY_SORT_BYTES_MAX, "a due time and a table key");
 
 /* ---------------------------------------------------------------- the running time */
 

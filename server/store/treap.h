@@ -9,8 +9,6 @@
 
 #include "core/base/buffer.h"
 
-#include <stdbool.h>
-
 struct treap_node;
 
 /** NULL is the empty map. */

@@ -20,7 +20,7 @@ enum {
 };
 
 /* Never written to. Not const, so that they take no room in the program's file. */
-static _Alignas(WAL_BLOCK_BYTES) uint8_t zeroes[ZEROES_BYTES];
+static alignas(WAL_BLOCK_BYTES) uint8_t zeroes[ZEROES_BYTES];
 
 void wal_init(struct wal *wal, bool sync)
 {

@@ -135,7 +135,7 @@ struct visit {
     unsigned probe_index; /* of the second scan */
     struct fragment_probe probes[FRAGMENT_PROBE_COUNT_MAX];
 };
-_Static_assert(ENTRY_COUNT_MAX + HANDOFF_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
+static_assert(ENTRY_COUNT_MAX + HANDOFF_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
 
 /* The time that the step's reads take at the rate limits. */
 static uint64_t paced_ns(const struct visit *visit)

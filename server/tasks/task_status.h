@@ -6,8 +6,6 @@
 #include "core/cluster/code.h"
 #include "core/limits.h"
 
-#include <stdbool.h>
-
 /* ---------------------------------------------------------------- the scrub */
 
 struct scrub_pace {

@@ -6,8 +6,6 @@
 #ifndef SIM_DISASTER_ADMIN_H
 #define SIM_DISASTER_ADMIN_H
 
-#include <stdbool.h>
-
 struct sim;
 
 /** Returns whether the cluster is healthy. Otherwise a check has failed, or only a new cluster can help. */

@@ -4,6 +4,8 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 
+#include <stdckdint.h>
+
 /* A round extends each chain by a reading. Bounds are true after any number of rounds, and usually final after four. */
 enum { ROUNDS_MAX = 64 };
 
@@ -104,11 +106,9 @@ static struct time_range seen_from(const struct clock_point *point, int64_t at_n
     const int64_t passed_ns = at_ns - point->at_ns;
     const int64_t drift_ns = llabs(passed_ns) / CLOCKS_DRIFT_PARTS + 2;
     struct time_range range = point->range;
-    if (range.earliest_ns == INT64_MIN ||
-        __builtin_add_overflow(point->range.earliest_ns, passed_ns - drift_ns, &range.earliest_ns))
+    if (range.earliest_ns == INT64_MIN || ckd_add(&range.earliest_ns, point->range.earliest_ns, passed_ns - drift_ns))
         range.earliest_ns = INT64_MIN;
-    if (range.latest_ns == INT64_MAX ||
-        __builtin_add_overflow(point->range.latest_ns, passed_ns + drift_ns, &range.latest_ns))
+    if (range.latest_ns == INT64_MAX || ckd_add(&range.latest_ns, point->range.latest_ns, passed_ns + drift_ns))
         range.latest_ns = INT64_MAX;
     return range;
 }

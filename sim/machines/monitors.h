@@ -6,7 +6,6 @@
 #ifndef SIM_MACHINES_MONITORS_H
 #define SIM_MACHINES_MONITORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

@@ -7,7 +7,6 @@
 
 #include "core/plant.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

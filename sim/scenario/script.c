@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(SCRIPT_OP_MAX <= UINT8_MAX, "operations must fit a step's list");
-_Static_assert(SCRIPT_PROCESS_MAX + MEMBER_COUNT_MAX <= 64, "processes must fit a word");
+static_assert(SCRIPT_OP_MAX <= UINT8_MAX, "operations must fit a step's list");
+static_assert(SCRIPT_PROCESS_MAX + MEMBER_COUNT_MAX <= 64, "processes must fit a word");
 
 /* ---------------------------------------------------------------- the header */
 

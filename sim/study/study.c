@@ -12,10 +12,10 @@
  * its directories hold no fragments. */
 #define LISTS_ALONE (1u << ABLATION_CONFIRM | 1u << ABLATION_TWO_STEP_GET_DATA)
 
-_Static_assert((int)STUDY_HOST_MAX <= SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
-                   (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX &&
-                   (int)STUDY_LOAD_MAX <= SIM_POOL_MAX,
-               "the limits of a study must equal those of the simulator");
+static_assert((int)STUDY_HOST_MAX <= SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
+                  (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX &&
+                  (int)STUDY_LOAD_MAX <= SIM_POOL_MAX,
+              "the limits of a study must equal those of the simulator");
 
 /* Time for all processes to connect and for hosts to register. */
 #define SETTLE_NS (1 * SECOND)

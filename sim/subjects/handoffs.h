@@ -4,7 +4,6 @@
 
 #include "core/register/tag.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

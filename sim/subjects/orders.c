@@ -283,6 +283,6 @@ static void *create(struct sim *sim)
     return orders;
 }
 
-_Static_assert(ORDERS_FINAL_CALL_COUNT == QUEUE_COUNT + 1, "the last calls list each queue, and then the orders");
+static_assert(ORDERS_FINAL_CALL_COUNT == QUEUE_COUNT + 1, "the last calls list each queue, and then the orders");
 
 const struct call_subject subject_orders = {create, draw, check, NULL};

@@ -6,7 +6,6 @@
 #include "core/cli/command_line.h"
 #include "lab/cluster/relay.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 """
-The image of the Containerfile, and containers from it, without a container engine. It needs root, Debian's archive, and
-scripts/setup.sh --full.
+The image of the Containerfile, and containers from it, without a container engine. It needs root, Debian's archive,
+micromamba and scripts/setup.sh --full.
 
 buildah runs each container in a chroot. This module adds what an engine would: a network namespace on a bridge that
 reaches nothing else, a new address at each start, names in /etc/hosts, and signals.
@@ -15,6 +15,7 @@ import json
 import os
 import pathlib
 import resource
+import shutil
 import signal
 import subprocess
 from collections.abc import Mapping, Sequence
@@ -25,6 +26,8 @@ import machines
 
 IMAGE = "localhost/areg"
 BASE = "localhost/debian"
+MICROMAMBA = "localhost/micromamba"
+CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 OUTSIDE = "10.0.0.1"  # the address of the bridge itself
 PATIENCE_S = 120
 CLONE_NEWNS = 0x20000
@@ -45,9 +48,15 @@ class Image:
             container = self.buildah("from", "scratch")
             self.buildah("add", container, str(debian.base()), "/")
             self.buildah("commit", "--rm", container, BASE)
+        if not self.has(MICROMAMBA):
+            container = self.buildah("from", "--pull-never", BASE)
+            self.buildah("copy", container, shutil.which("micromamba") or "micromamba", "/usr/bin/")
+            self.buildah("copy", container, CERTIFICATES, CERTIFICATES)
+            self.buildah("commit", "--rm", container, MICROMAMBA)
         if not self.has(IMAGE):
             self.buildah("build", "--isolation", "chroot", "--format", "docker", "--layers", "--pull-never",
-                         "--build-arg", f"BASE={BASE}", "--tag", IMAGE, str(harness.SOURCE_DIR))
+                         "--build-arg", f"BASE={BASE}", "--build-arg", f"MICROMAMBA={MICROMAMBA}", "--tag", IMAGE,
+                         str(harness.SOURCE_DIR))
         self.config = json.loads(self.buildah("inspect", "--type", "image", IMAGE))["Docker"]["config"]
 
     def has(self, name: str) -> bool:

@@ -92,7 +92,7 @@ static uint64_t thread_ns(void)
 
 /* The locks that this thread holds. A wait for a condition takes no CPU time, so it needs no care. */
 enum { HELD_COUNT_MAX = 16 };
-static _Thread_local struct {
+static thread_local struct {
     const pthread_mutex_t *mutex;
     uint64_t since_ns;
 } held[HELD_COUNT_MAX];

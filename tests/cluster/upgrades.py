@@ -125,8 +125,9 @@ def build_release(release):
     harness.must(harness.run(["tar", "-x", "-C", str(source)], stdin=archive))
     # The release cannot use Debian 13's pkg-config file of msgpack-c, and needs only the headers.
     (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
-    # A compiler that is younger than the release may warn of more.
-    settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
+    settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DBUILD_TESTING=OFF"]
+    # A compiler that is younger than the release may warn of more, and clears less of a union.
+    settings += ["-DCMAKE_C_COMPILER=gcc", "-DCMAKE_C_FLAGS=-w -fzero-init-padding-bits=all"]
     settings += ["-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -DNDEBUG"]  # compiles much faster than the type Release
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))

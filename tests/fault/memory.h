@@ -5,7 +5,6 @@
 #ifndef TESTS_FAULT_MEMORY_H
 #define TESTS_FAULT_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** Let the `nth` allocation from now on fail, counted from 1; with `for_good` also all after it. */

@@ -139,9 +139,8 @@ static void fail_all(const struct ground *ground, bool for_good)
     assert_true(nth > 30);
 }
 
-static void every_allocation_of_the_client_may_fail(void **state)
+static void every_allocation_of_the_client_may_fail(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < sizeof grounds / sizeof grounds[0]; i++) {
         fail_all(&grounds[i], false);
         fail_all(&grounds[i], true);

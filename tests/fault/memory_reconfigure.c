@@ -113,9 +113,8 @@ static void operate_with_memory(void)
     slice_unref(&value);
 }
 
-static void operations_across_configurations(void **state)
+static void operations_across_configurations(void **)
 {
-    (void)state;
     fail_every_one(prepare_pending, operate, operate_with_memory);
 }
 
@@ -157,9 +156,8 @@ static void finish_with_memory(void)
         assert_int_equal(world_state(0, i).link.status, is_changed ? LINK_FINALIZED : LINK_NONE);
 }
 
-static void a_reconfiguration(void **state)
+static void a_reconfiguration(void **)
 {
-    (void)state;
     fail_every_one(prepare_alone, reconfigure, finish_with_memory);
 }
 
@@ -287,9 +285,8 @@ static void work_with_memory(void)
     store_close(store);
 }
 
-static void a_worker(void **state)
+static void a_worker(void **)
 {
-    (void)state;
     fail_every_one(prepare_transfer, work_without_memory, work_with_memory);
 }
 

@@ -225,15 +225,13 @@ static void fail_every_allocation_of(void (*life)(void))
     assert_true(nth > 20);
 }
 
-static void every_allocation_of_the_replica_may_fail(void **state)
+static void every_allocation_of_the_replica_may_fail(void **)
 {
-    (void)state;
     fail_every_allocation_of(live_and_look);
 }
 
-static void every_allocation_of_a_change_of_configurations_may_fail(void **state)
+static void every_allocation_of_a_change_of_configurations_may_fail(void **)
 {
-    (void)state;
     fail_every_allocation_of(live_and_change);
 }
 

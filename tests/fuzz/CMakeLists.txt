@@ -7,7 +7,7 @@
 # What a fuzzer finds is fixed, and the input joins the corpus.
 
 if(AREG_FUZZ AND NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
-    message(FATAL_ERROR "AREG_FUZZ needs clang: -DCMAKE_C_COMPILER=clang")
+    message(FATAL_ERROR "AREG_FUZZ needs clang: -DCMAKE_C_COMPILER=clang-22")
 endif()
 
 add_library(fuzz_packet STATIC packet.c)

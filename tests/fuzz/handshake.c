@@ -11,8 +11,8 @@
 
 #include <sodium/utils.h>
 
-__typeof__(crypto_scalarmult_curve25519) __wrap_crypto_scalarmult_curve25519;
-__typeof__(crypto_scalarmult_curve25519_base) __wrap_crypto_scalarmult_curve25519_base;
+typeof(crypto_scalarmult_curve25519) __wrap_crypto_scalarmult_curve25519;
+typeof(crypto_scalarmult_curve25519_base) __wrap_crypto_scalarmult_curve25519_base;
 
 int __wrap_crypto_scalarmult_curve25519(unsigned char *shared, const unsigned char *secret, const unsigned char *public)
 {

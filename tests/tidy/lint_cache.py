@@ -16,14 +16,14 @@ DIGEST_COUNT_MAX = 20000
 
 
 class LintCache:
-    def __init__(self, tree, flags):
+    def __init__(self, tree, program, flags):
         self._tree = tree
         self._path = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "areg/clang-tidy")
         try:
             self._passed = dict.fromkeys(self._path.read_text().split())
         except (OSError, ValueError):
             self._passed = {}
-        version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=True).stdout
+        version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
         self._settings = [version, *flags, pathlib.Path(tree.root, ".clang-tidy").read_text()]
         self._commands = collections.defaultdict(list)
         for entry in json.loads(pathlib.Path(tree.build, "compile_commands.json").read_text()):

@@ -155,7 +155,7 @@ PLANTED = [
     ("format", source("core/a.c", "int  a;\n"), "clang-format"),
     ("docs", {"include/areg.h": CLEAN["include/areg.h"].replace("/** What it does. */\n", "")}, "no comment"),
     ("docs", {"include/areg.h": CLEAN["include/areg.h"].replace("areg_it", "ares_it")}, "must begin with areg_"),
-    ("standalone", header("core/a.h", "uint8_t a(void);\n"), "-std=c17"),
+    ("standalone", header("core/a.h", "uint8_t a(void);\n"), "-std=c23"),
     ("standalone", {"include/areg.h": CLEAN["include/areg.h"].replace("it(void)", "it(int class)")}, "-std=c++17"),
     ("exempt", {EXEMPT: CLEAN[EXEMPT] + "core/gone.c\n"}, "core/gone.c does not exist"),
     ("lint", source("core/a.c", CLEAN["core/old.c"]), "bugprone-macro-parentheses"),
@@ -199,7 +199,7 @@ def judge(tidy, planted, libraries=None, rules=None, is_shallow=False):
         build = os.path.join(root, "build")
         if libraries:
             compile_planted(build, *libraries)
-        commands = [{"directory": root, "file": "core/it.c", "command": "cc -std=c17 -c core/it.c"}]
+        commands = [{"directory": root, "file": "core/it.c", "command": "cc -std=c23 -c core/it.c"}]
         write(build, {"compile_commands.json": json.dumps(commands)})
         return tidy.judge(tidy.Tree(root, build, is_shallow=is_shallow), rules)
 
@@ -243,19 +243,8 @@ def judge_cached(tidy):
         return [lint(1), lint(1), lint(0), lint(0)] == expected
 
 
-def judge_other_llvm(tidy):
-    """Whether the findings of another version of LLVM are only notices."""
-    tidy.is_reference = lambda tool: False
-    planted = source("core/a.c", "#define TWICE(a) a * 2\nint  f(void)\n{\n    int *a = 0;\n    return *a;\n}\n")
-    return not judge(tidy, planted, rules={"format", "lint"})
-
-
 def run(tidy):
     failed = 0
-    if not judge_other_llvm(tidy):
-        failed += 1
-        print("the verdict depends on the version of LLVM")
-    tidy.is_reference = lambda tool: True  # All versions agree about what is planted.
     found = judge(tidy, {}, ("int areg_it(void); int areg_it(void) { return 0; }", ""))
     if found:
         failed += 1

@@ -30,8 +30,8 @@ TOP_FOLDERS = {*TOP_ORDER, "configs", "docs", "include", "python", "scripts", "t
 # Folders that may use a clock, socket, thread or file. All others are pure: bytes and state in, bytes and state out.
 DRIVER_FOLDERS = r"core/os|net/socket|net/server|gateway|lab|.*/(lib|cli|daemon|commands)"
 GATEWAY_INCLUDES = r"core|net/(crypto|daemon)|client/cli|reconfig/"
-PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h stdalign.h stdarg.h stdatomic.h
-    stdbool.h stddef.h stdint.h stdio.h stdlib.h string.h""".split())
+PURE_HEADERS = set("""areg.h ctype.h errno.h inttypes.h limits.h math.h stdarg.h stdatomic.h stdbool.h stdckdint.h
+    stddef.h stdint.h stdio.h stdlib.h string.h""".split())
 # These load the cipher's library, read key files, and draw random numbers.
 SECURE_IMPURE_FILES = r"net/crypto/(bindings|cipher\w*|key_file|secret_file)\.c"
 # These meet the disk: LMDB and POSIX.
@@ -84,7 +84,9 @@ GLOBALS = {
 }
 
 LINT_EXEMPT = "tests/tidy/lint_exempt.txt"
-LLVM_VERSION = 14  # that of Debian 12, with which every change is checked
+# Versions of LLVM lay out some code differently, and have other checks. Only one of them can be obeyed.
+CLANG_FORMAT = "clang-format-22"
+CLANG_TIDY = "clang-tidy-22"
 # The analyzer spends nearly all of its time in the few functions that exhaust its limit of steps (default: 225,000).
 SHALLOW_FLAGS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 
@@ -505,26 +507,17 @@ def rule_cmake(tree):
             yield path, 1, f"{lists} does not name it"
 
 
-def is_reference(tool):
-    """Versions of LLVM lay out some code differently, and have other checks. Only one of them can be obeyed."""
-    printed = subprocess.run([tool, "--version"], capture_output=True, text=True, check=True).stdout
-    return f"version {LLVM_VERSION}." in printed
-
-
 def rule_format(tree):
     files = tree.files(C_NAMES)
     if not files:
         return
-    if not shutil.which("clang-format"):
-        tree.notices.append("clang-format is not installed: layout not checked")
+    if not shutil.which(CLANG_FORMAT):
+        tree.notices.append(f"{CLANG_FORMAT} is not installed: layout not checked")
         return
-    result = subprocess.run(["clang-format", "--style=file", "--dry-run", *files], cwd=tree.root, capture_output=True,
+    result = subprocess.run([CLANG_FORMAT, "--style=file", "--dry-run", *files], cwd=tree.root, capture_output=True,
                             text=True, check=False)
     paths = dict.fromkeys(re.findall(r"^(\S+?):\d+:\d+: warning:", result.stderr, re.MULTILINE))
-    if is_reference("clang-format"):
-        yield from ((path, 0, "not as clang-format lays it out: run scripts/format.sh") for path in paths)
-    elif paths:
-        tree.notices.append(f"this clang-format is not version {LLVM_VERSION}, and would change {' '.join(paths)}")
+    yield from ((path, 0, "not as clang-format lays it out: run scripts/format.sh") for path in paths)
 
 
 # ---------------------------------------------------------------- headers
@@ -555,7 +548,7 @@ def compiles(tree, compiler, options, header):
 
 def rule_standalone(tree):
     """Each header compiles alone, and twice; the public one in the oldest C and C++ that it promises."""
-    jobs = [(path, ["cc", "-x", "c"], ["-std=c17", "-D_GNU_SOURCE"]) for path in tree.files((".h",))]
+    jobs = [(path, ["cc", "-x", "c"], ["-std=c23", "-D_GNU_SOURCE"]) for path in tree.files((".h",))]
     if "include/areg.h" in tree.files((".h",)):
         jobs.append(("include/areg.h", ["cc", "-x", "c"], ["-std=c11", "-pedantic"]))
         jobs.append(("include/areg.h", ["c++", "-x", "c++"], ["-std=c++17", "-pedantic"]))
@@ -587,21 +580,18 @@ def rule_lint(tree):
     """clang-tidy finds nothing in the C files and headers that are new since release 0.1.0."""
     if not tree.build:
         return
-    if not is_reference("clang-tidy"):
-        tree.notices.append(f"this clang-tidy is not version {LLVM_VERSION}: not run")
-        return
     exempt = set(tree.text.get(LINT_EXEMPT, "").split("\n"))
     paths = [path for path in tree.files(C_NAMES) if path not in exempt]
     # For a file that is not compiled, clang-tidy borrows the flags of another, whose include paths may differ.
     flags = ["--extra-arg-before=-xc", f"--extra-arg=-I{tree.root}", f"--extra-arg=-I{tree.root}/include"]
     flags += SHALLOW_FLAGS if tree.is_shallow else []
-    cache = LintCache(tree, flags) if tree.is_shallow else None
+    cache = LintCache(tree, CLANG_TIDY, flags) if tree.is_shallow else None
     passed = [path for path in paths if cache and cache.has_passed(path)]
     paths = [path for path in paths if path not in passed]
     database = first_commands(tree.build) if tree.is_shallow else tree.build
 
     def lint(path):
-        command = ["clang-tidy", "--quiet", "-p", database, *flags, os.path.join(tree.root, path)]
+        command = [CLANG_TIDY, "--quiet", "-p", database, *flags, os.path.join(tree.root, path)]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
     with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:

@@ -2,7 +2,6 @@
 #ifndef TESTS_UNIT_FLUSHES_H
 #define TESTS_UNIT_FLUSHES_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 enum { FLUSH_COUNT_MAX = 64 };

@@ -95,7 +95,7 @@ struct call_fault partitions_check_push(struct stored_root root, struct job_rout
 {
     static const struct call_fault refusals[] = {REFUSAL(2),  REFUSAL(4),  REFUSAL(8),
                                                  REFUSAL(16), REFUSAL(32), REFUSAL(64)};
-    _Static_assert(sizeof refusals / sizeof refusals[0] == AREG_PARTITION_COUNT_MAX + 1, "each number has a refusal");
+    static_assert(sizeof refusals / sizeof refusals[0] == AREG_PARTITION_COUNT_MAX + 1, "each number has a refusal");
     if (root.is_deleting)
         return (struct call_fault){AREG_EBUSY, QUEUE_DELETING_TEXT};
     if (route.partition_count == 0 || route.partition_count == root.partition_count)

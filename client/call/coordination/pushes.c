@@ -23,7 +23,7 @@
 
 #include <stdlib.h>
 
-_Static_assert(AREG_TXN_JOBS_MAX <= AREG_LOG_BATCH_MAX, "one append takes all jobs of a queue");
+static_assert(AREG_TXN_JOBS_MAX <= AREG_LOG_BATCH_MAX, "one append takes all jobs of a queue");
 
 /* The deletes have at least so long, also after a cancellation or the call's deadline. */
 enum { FREEING_MS = 1000 };

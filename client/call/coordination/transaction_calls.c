@@ -15,10 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)TXN_SLOT_COUNT <= (int)MACHINE_SLOT_COUNT, "each operation needs a slot of the driver");
-_Static_assert(sizeof((struct client_done){0}.detail) >= sizeof((struct areg_txn){0}.detail) &&
-                   sizeof((struct machine){0}.detail) >= sizeof((struct areg_txn){0}.detail),
-               "name_key() needs the room");
+static_assert((int)TXN_SLOT_COUNT <= (int)MACHINE_SLOT_COUNT, "each operation needs a slot of the driver");
+static_assert(sizeof((struct client_done){0}.detail) >= sizeof((struct areg_txn){0}.detail) &&
+                  sizeof((struct machine){0}.detail) >= sizeof((struct areg_txn){0}.detail),
+              "name_key() needs the room");
 
 enum {
     KEEP_MS_DEFAULT = 24 * 60 * 60 * 1000,

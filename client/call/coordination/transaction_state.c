@@ -11,8 +11,8 @@
 
 #include <stdlib.h>
 
-_Static_assert(AREG_TXN_KEYS_MAX == TXN_KEY_COUNT_MAX && AREG_TXN_BYTES_MAX == TXN_VALUE_BYTES_MAX,
-               "areg.h states the limits");
+static_assert(AREG_TXN_KEYS_MAX == TXN_KEY_COUNT_MAX && AREG_TXN_BYTES_MAX == TXN_VALUE_BYTES_MAX,
+              "areg.h states the limits");
 
 enum areg_error transaction_check(struct areg_txn *txn)
 {

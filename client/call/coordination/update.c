@@ -15,6 +15,8 @@
 
 #include "core/base/minmax.h"
 
+#include <stdckdint.h>
+
 /* A larger lease needs room, unless its candidate has waited for the key. */
 enum { SPARE_LEASE_BYTES_MAX = 64 << 10 };
 
@@ -53,7 +55,7 @@ enum areg_error edit_counter(struct edit *edit)
         return edit_refuse(edit, AREG_EINVAL,
                            "the register holds something other than a counter (or it is encrypted), and is unchanged; "
                            "use another key");
-    if (__builtin_add_overflow(*sum, delta, sum))
+    if (ckd_add(sum, *sum, delta))
         return edit_refuse(edit, AREG_EINVAL, "the sum does not fit into 64 bits; the counter is unchanged");
     if (delta == 0)
         return AREG_OK;

@@ -8,7 +8,7 @@
 
 enum { ID_BYTES = sizeof(struct areg_id), ITEM_BYTES = ID_BYTES + 14, NAME_FORMAT = 1 };
 enum { MARK_DATA = 'd', MARK_RECORD = 'r' };
-static const char body_magic[8] = "aregobj\1";
+[[gnu::nonstring]] static const char body_magic[8] = "aregobj\1";
 
 /* ---------------------------------------------------------------- keys */
 

@@ -16,13 +16,11 @@ struct batch_flags {
 };
 
 /** The rows for a command's table of flags. */
-#define BATCH_FLAGS(to, stdin_help)                                                                                    \
-    {"stdin", 0, FLAG_SWITCH, &(to)->reads_stdin, NULL, stdin_help, 0, 0},                                             \
-        {"stdin-json", 0, FLAG_SWITCH, &(to)->reads_json, NULL, "read JSON objects from stdin, one a line", 0, 0},     \
-    {                                                                                                                  \
-        "null", '0', FLAG_SWITCH, &(to)->has_zeros, NULL,                                                              \
-            "zero bytes replace tabs and newlines in --stdin and stdout", 0, 0                                         \
-    }
+#define BATCH_FLAGS(to, stdin_help)                                                                                      \
+    {"stdin", 0, FLAG_SWITCH, &(to)->reads_stdin, NULL, stdin_help, 0, 0},                                               \
+        {"stdin-json", 0, FLAG_SWITCH, &(to)->reads_json, NULL, "read JSON objects from stdin, one a line", 0, 0},       \
+        {"null", '0', FLAG_SWITCH, &(to)->has_zeros, NULL, "zero bytes replace tabs and newlines in --stdin and stdout", \
+         0,      0}
 
 /** The end of the help text of each of the three commands. */
 #define BATCH_HELP                                                                                                     \

@@ -106,9 +106,7 @@ static enum exit_code delete_by_force(const struct call *call)
 }
 
 #define BASE_FLAG(to)                                                                                                  \
-    {                                                                                                                  \
-        "base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0        \
-    }
+    {"base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0}
 
 static const char *object_flag_of(const struct object_flags *own)
 {

@@ -127,10 +127,9 @@ enum areg_error content_output_write(const struct content_output *output, const 
                 const void *data;
                 void *base;
             } part = {.data = pieces[i].data}; /* iov_base is not const, but writev() only reads */
-            parts[i - at] = (struct iovec){part.base, pieces[i].piece_bytes};
+            const size_t done_bytes = i == at ? skip_bytes : 0;
+            parts[i - at] = (struct iovec){(char *)part.base + done_bytes, pieces[i].piece_bytes - done_bytes};
         }
-        parts[0].iov_base = (char *)parts[0].iov_base + skip_bytes;
-        parts[0].iov_len -= skip_bytes;
         const ssize_t written_bytes = writev(output->fd, parts, (int)(count - at));
         if (written_bytes < 0 && errno != EINTR)
             return failed(output->name, why);

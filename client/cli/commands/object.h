@@ -28,18 +28,14 @@ struct object_flags {
 
 /* Rows for a command's table of flags. */
 #define OBJECT_SIZE_FLAG(to)                                                                                           \
-    {                                                                                                                  \
-        "size", 0, FLAG_BYTES, &(to)->size_bytes, "BYTES", "refuse an object's data if it has another size", 0,        \
-            AREG_OBJECT_BYTES_MAX                                                                                      \
-    }
+    {"size",     0,                                                                                                    \
+     FLAG_BYTES, &(to)->size_bytes,                                                                                    \
+     "BYTES",    "refuse an object's data if it has another size",                                                     \
+     0,          AREG_OBJECT_BYTES_MAX}
 #define OBJECT_METADATA_FLAG(to)                                                                                       \
-    {                                                                                                                  \
-        "metadata", 0, FLAG_TEXT, &(to)->metadata, "TEXT", "store up to 8 KiB with an object", 0, 0                    \
-    }
+    {"metadata", 0, FLAG_TEXT, &(to)->metadata, "TEXT", "store up to 8 KiB with an object", 0, 0}
 #define OBJECT_LABEL_FLAG(to)                                                                                          \
-    {                                                                                                                  \
-        "label", 0, FLAG_TEXT, &(to)->label, "TEXT", "store up to 48 bytes with an object, for ls --json", 0, 0        \
-    }
+    {"label", 0, FLAG_TEXT, &(to)->label, "TEXT", "store up to 48 bytes with an object, for ls --json", 0, 0}
 
 /* ---------------------------------------------------------------- object.c */
 

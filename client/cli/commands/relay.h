@@ -10,7 +10,6 @@
 #define CLIENT_CLI_COMMANDS_RELAY_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/signalfd.h>
 

@@ -54,10 +54,7 @@ static enum s3_error check_document(struct request *request)
     {                                                                                                                  \
         "DeleteBucket" name, "DELETE", ON_BUCKET, ACTION_MANAGE, selector, delete_setting, .setting = (which)          \
     }
-#define GET_FIXED(name, selector)                                                                                      \
-    {                                                                                                                  \
-        "GetBucket" name, "GET", ON_BUCKET, ACTION_GET_SETTING, selector, .run = get_fixed                             \
-    }
+#define GET_FIXED(name, selector) {"GetBucket" name, "GET", ON_BUCKET, ACTION_GET_SETTING, selector, .run = get_fixed}
 #define FIXED(name, selector)                                                                                          \
     GET_FIXED(name, selector),                                                                                         \
     {                                                                                                                  \

@@ -4,7 +4,6 @@
 #ifndef GATEWAY_S3_PROTOCOL_DRAFT_H
 #define GATEWAY_S3_PROTOCOL_DRAFT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /** It must not move while it is open. */

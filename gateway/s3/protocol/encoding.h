@@ -7,7 +7,6 @@
 #include "core/base/buffer.h"
 #include "core/base/digest.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -4,8 +4,6 @@
 #ifndef GATEWAY_S3_PROTOCOL_PLANT_H
 #define GATEWAY_S3_PROTOCOL_PLANT_H
 
-#include <stdbool.h>
-
 #ifdef AREG_S3_PLANTED
 bool s3_is_planted(const char *name);
 #define S3_PLANTED(name) s3_is_planted(name)

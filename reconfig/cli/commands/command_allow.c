@@ -10,7 +10,6 @@
 #include "reconfig/cli/print/grant_text.h"
 #include "reconfig/cli/print/print.h"
 
-#include <assert.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>

@@ -22,7 +22,7 @@
 enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX };
 enum { S3_PORT_DEFAULT = 7680, API_PORT_DEFAULT = 7690 };
 
-_Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
+static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
 
 /* ---------------------------------------------------------------- hosts */
 
@@ -173,7 +173,7 @@ static enum areg_error add_disk_host(struct cluster *cluster, const struct clust
     char named[HOST_ID_BYTES_MAX + 16] = "";
     const char *port = strrchr(first->address, ':') + 1;
     if (id)
-        snprintf(named, sizeof named, "%s-%u@", id, disk + 1);
+        snprintf(named, sizeof named, "%.*s-%u@", HOST_ID_BYTES_MAX, id, disk + 1);
     snprintf(word, sizeof word, "%s%s%s%.*s%lu", first->rack, first->rack[0] ? "=" : "", named,
              (int)(port - first->address), first->address, address_port(first->address) + disk);
     return add_host(cluster, word, why);

@@ -25,7 +25,7 @@ struct pending_progress {
     struct pending_transfer {
         const struct shard *shard;
         struct workers workers;
-    } * transfers; /* of the selected shards with a pending change */
+    } *transfers; /* of the selected shards with a pending change */
     bool has_map;
     struct follow follow; /* with a map: all that is left to do, and its obstacles */
 };

@@ -30,7 +30,7 @@ struct cached_plan {
         uint32_t shard;
         uint32_t index;
         struct config_id id;
-    } * bases;
+    } *bases;
     char *text; /* of a plan that was read from its file; `words` point into it */
 };
 

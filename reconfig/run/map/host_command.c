@@ -4,7 +4,6 @@
 #include "core/text/append.h"
 #include "reconfig/run/map/edit.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 # Another project that builds areg as a part of itself: from the git repository AREG_URL, or else from the
 # folder AREG_FOLDER. It checks that areg leaves its settings alone, and adds only the library.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES C)
 
 set(settings BUILD_TESTING CMAKE_BUILD_TYPE CMAKE_C_FLAGS CMAKE_C_STANDARD CMAKE_C_COMPILER_LAUNCHER

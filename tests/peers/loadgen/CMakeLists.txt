@@ -1,10 +1,10 @@
 # A separate project, because the other stores' libraries are optional. Each script builds only its own target.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(peers LANGUAGES C)
 
 find_package(Threads REQUIRED)
 add_compile_definitions(_GNU_SOURCE)
-add_compile_options(-std=c17 -O2 -g -Wall -Wextra -Wshadow -Werror)
+add_compile_options(-std=c23 -O2 -g -Wall -Wextra -Wshadow -Werror)
 
 function(load_generator name)
     add_executable(load_${name} main.c usage.c ${ARGN})

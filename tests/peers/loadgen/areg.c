@@ -26,7 +26,7 @@
 #pragma weak areg_update
 
 static bool copies, keeps_pieces;
-static _Thread_local bool has_calls;
+static thread_local bool has_calls;
 
 static void *open_handle(unsigned thread_index)
 {

@@ -3,7 +3,6 @@
 #define TESTS_PEERS_BACKEND_H
 
 #include <err.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -5,7 +5,6 @@
 #ifndef TESTS_PEERS_GRPC_H
 #define TESTS_PEERS_GRPC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/uio.h>
 

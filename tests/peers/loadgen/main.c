@@ -67,7 +67,7 @@ static struct {
     _Atomic enum { WARMING_UP, MEASURING, STOPPING } phase;
     atomic_long done_count, error_count, connected_count;
     float latencies_ms[LATENCY_COUNT_MAX];
-} * shared;
+} *shared;
 
 static pid_t processes[CONCURRENCY_MAX + 1];   /* ends with 0 */
 static atomic_long conflict_count;             /* of the measured updates */

@@ -2,7 +2,6 @@
 #ifndef TESTS_PEERS_TCP_H
 #define TESTS_PEERS_TCP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/uio.h>

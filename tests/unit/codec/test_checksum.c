@@ -29,9 +29,8 @@ static uint32_t bitwise_crc32c(const uint8_t *at, size_t bytes)
     return ~crc;
 }
 
-static void fragment_checksums_are_the_published_crc32c(void **state)
+static void fragment_checksums_are_the_published_crc32c(void **)
 {
-    (void)state;
     uint8_t bytes[32];
     assert_int_equal(checksum_fragment(slice_borrow("123456789", 9)), 0xe3069283);
     assert_int_equal(checksum_fragment(slice_borrow(NULL, 0)), 0);
@@ -55,9 +54,8 @@ static void fragment_checksums_agree_with_a_bitwise_crc32c(void **state)
     }
 }
 
-static void value_checksums_are_the_published_xxh3(void **state)
+static void value_checksums_are_the_published_xxh3(void **)
 {
-    (void)state;
     assert_true(checksum_value(slice_borrow(NULL, 0)) == UINT64_C(0x2d06800538d394c2));
     assert_true(checksum_value_pieces(NULL, 0) == UINT64_C(0x2d06800538d394c2));
 }

@@ -300,9 +300,8 @@ static void only_wanted_fragments_are_made(void **state)
     }
 }
 
-static void a_fragment_has_the_size_of_the_value_divided_by_k_rounded_up(void **state)
+static void a_fragment_has_the_size_of_the_value_divided_by_k_rounded_up(void **)
 {
-    (void)state;
     assert_int_equal(codec_fragment_bytes(0, 3), 0);
     assert_int_equal(codec_fragment_bytes(1, 3), 1);
     assert_int_equal(codec_fragment_bytes(3, 3), 1);
@@ -311,9 +310,8 @@ static void a_fragment_has_the_size_of_the_value_divided_by_k_rounded_up(void **
     assert_true(codec_fragment_bytes(SIZE_MAX, 2) == SIZE_MAX / 2 + 1);
 }
 
-static void an_empty_value_has_empty_fragments(void **state)
+static void an_empty_value_has_empty_fragments(void **)
 {
-    (void)state;
     struct codec *codec = make_codec(5, 3);
     struct slice fragments[5], pieces[3], rebuilt;
     assert_int_equal(codec_encode(codec, (struct slice){0}, voters_all(5), fragments), AREG_OK);
@@ -431,9 +429,8 @@ static void count_free(void *memory, void *arg)
     (*(unsigned *)arg)++;
 }
 
-static void fragments_and_pieces_outlive_what_they_are_windows_on(void **state)
+static void fragments_and_pieces_outlive_what_they_are_windows_on(void **)
 {
-    (void)state;
     unsigned freed_count = 0;
     uint8_t *memory = malloc(300);
     assert_non_null(memory);
@@ -506,9 +503,8 @@ static void fragments_of_another_size_are_invalid(void **state)
     codec_destroy(codec);
 }
 
-static void a_value_above_16_mib_is_invalid_even_if_its_fragments_fit(void **state)
+static void a_value_above_16_mib_is_invalid_even_if_its_fragments_fit(void **)
 {
-    (void)state;
     const size_t value_bytes = (size_t)AREG_VALUE_BYTES_MAX + 1;
     struct codec *codec = make_codec(1, 1);
     struct buffer *buffer = buffer_create(value_bytes);

@@ -29,9 +29,8 @@ static struct voters others(struct voters sources)
     return voters_minus(voters_all(N), sources);
 }
 
-static void a_pattern_that_is_in_use_stays_in_the_cache(void **state)
+static void a_pattern_that_is_in_use_stays_in_the_cache(void **)
 {
-    (void)state;
     struct voters sources[1 << N];
     list_sources(sources);
     struct tables *tables = tables_create(N, K);
@@ -44,9 +43,8 @@ static void a_pattern_that_is_in_use_stays_in_the_cache(void **state)
     tables_destroy(tables);
 }
 
-static void a_pattern_that_was_replaced_is_made_again(void **state)
+static void a_pattern_that_was_replaced_is_made_again(void **)
 {
-    (void)state;
     struct voters sources[1 << N];
     const unsigned count = list_sources(sources);
     assert_true(count > 2 * CODEC_TABLE_COUNT_MAX);
@@ -65,9 +63,8 @@ static void a_pattern_that_was_replaced_is_made_again(void **state)
     tables_destroy(small);
 }
 
-static void patterns_differ_in_their_outputs_too(void **state)
+static void patterns_differ_in_their_outputs_too(void **)
 {
-    (void)state;
     struct tables *tables = tables_create(N, K);
     assert_non_null(tables);
     const struct voters data = voters_all(K);

@@ -10,9 +10,8 @@
 
 #include <cmocka.h>
 
-static void each_level_has_a_later_release_and_all_earlier_features(void **state)
+static void each_level_has_a_later_release_and_all_earlier_features(void **)
 {
-    (void)state;
     char own[32];
     snprintf(own, sizeof own, "%d.%d.%d", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     assert_string_equal(level_row(0).release, LEVEL_FIRST_RELEASE);
@@ -23,9 +22,8 @@ static void each_level_has_a_later_release_and_all_earlier_features(void **state
     }
 }
 
-static void a_feature_is_there_from_its_level_on_also_in_unknown_ones(void **state)
+static void a_feature_is_there_from_its_level_on_also_in_unknown_ones(void **)
 {
-    (void)state;
     assert_false(level_has(0, FEATURE_GROWS_MAP));
     assert_true(level_has(1, FEATURE_GROWS_MAP));
     assert_true(level_has(UINT32_MAX, FEATURE_GROWS_MAP));

@@ -12,9 +12,8 @@
 static struct draft stored;
 static struct user_table *table;
 
-static int forget(void **state)
+static int forget(void **)
 {
-    (void)state;
     draft_close(&stored);
     user_table_unref(table);
     table = NULL;
@@ -77,9 +76,8 @@ static void an_edit_changes_only_its_own_user_wherever_that_stands(void **state)
     }
 }
 
-static void a_user_has_two_keys_and_only_the_revoked_one_ends(void **state)
+static void a_user_has_two_keys_and_only_the_revoked_one_ends(void **)
 {
-    (void)state;
     const struct user_edit first = applied(USER_ADD, "al", AREG_OK);
     const struct user_edit second = applied(USER_ROTATE, "al", AREG_OK);
     applied(USER_ROTATE, "al", AREG_ESTALE);
@@ -92,9 +90,8 @@ static void a_user_has_two_keys_and_only_the_revoked_one_ends(void **state)
     assert_null(memmem(stored.at, stored.bytes, second.key.token, strlen(second.key.token)));
 }
 
-static void nobody_gets_the_token_or_the_access_key_of_another(void **state)
+static void nobody_gets_the_token_or_the_access_key_of_another(void **)
 {
-    (void)state;
     const struct user_edit first = applied(USER_ADD, "al", AREG_OK);
     struct user_edit edit = edit_of(USER_ADD, "bob");
     memcpy(edit.key.token, first.key.token, sizeof edit.key.token);
@@ -104,9 +101,8 @@ static void nobody_gets_the_token_or_the_access_key_of_another(void **state)
     assert_int_equal(apply(&edit), AREG_EINVAL);
 }
 
-static void an_edit_fails_if_its_author_has_lost_the_right_meanwhile(void **state)
+static void an_edit_fails_if_its_author_has_lost_the_right_meanwhile(void **)
 {
-    (void)state;
     struct user_edit root = edit_of(USER_ADD, "root");
     root.account.is_admin = true;
     assert_int_equal(apply(&root), AREG_OK);
@@ -118,9 +114,8 @@ static void an_edit_fails_if_its_author_has_lost_the_right_meanwhile(void **stat
     assert_int_equal(apply(&demotion), AREG_EACCES);
 }
 
-static void a_right_covers_only_its_own_pool_and_what_begins_with_its_prefix(void **state)
+static void a_right_covers_only_its_own_pool_and_what_begins_with_its_prefix(void **)
 {
-    (void)state;
     const struct account account = {.right_count = 2,
                                     .rights = {{true, "", slice_of_text("shop/")}, {false, "p", slice_of_text("")}}};
     static const struct {
@@ -138,16 +133,14 @@ static void a_right_covers_only_its_own_pool_and_what_begins_with_its_prefix(voi
     }
 }
 
-static void a_table_of_a_later_release_is_neither_read_nor_overwritten(void **state)
+static void a_table_of_a_later_release_is_neither_read_nor_overwritten(void **)
 {
-    (void)state;
     assert_true(draft_open(&stored) && fputs("{\"v\":2,\"users\":[]}", stored.file) >= 0 && draft_flush(&stored));
     applied(USER_ADD, "al", AREG_EINVAL);
 }
 
-static void a_permission_needs_a_recent_copy_and_a_refusal_one_after_the_request(void **state)
+static void a_permission_needs_a_recent_copy_and_a_refusal_one_after_the_request(void **)
 {
-    (void)state;
     const uint64_t now_ns = clock_now_ns();
     const struct user_view recent = {.read_ns = now_ns + 60 * SECOND};
     const struct user_view old = {.read_ns = now_ns - SECOND};

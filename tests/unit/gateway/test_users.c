@@ -17,9 +17,8 @@
 static struct users users;
 static char why[WHY_TEXT_BYTES];
 
-static int forget(void **state)
+static int forget(void **)
 {
-    (void)state;
     users_fini(&users);
     users = (struct users){0};
     return 0;
@@ -33,9 +32,8 @@ static enum areg_error read_text(const char *text)
     return users_read(&users, PATH, why);
 }
 
-static void a_user_has_the_highest_right_whose_pattern_matches_the_whole_name(void **state)
+static void a_user_has_the_highest_right_whose_pattern_matches_the_whole_name(void **)
 {
-    (void)state;
     const struct user user = {"al", .read = "r, r?,both*", .append = "a,both*", .write = "w*w,both-w"};
     static const struct {
         const char *bucket;
@@ -50,9 +48,8 @@ static void a_user_has_the_highest_right_whose_pattern_matches_the_whole_name(vo
     assert_int_equal(user_access(&(struct user){0}, "ownerless", ""), ACCESS_NONE);
 }
 
-static void only_listed_users_are_found_and_anonymous_by_no_key(void **state)
+static void only_listed_users_are_found_and_anonymous_by_no_key(void **)
 {
-    (void)state;
     assert_int_equal(read_text(USER("anonymous") WRITES WHOLE("al") WHOLE("alice") WHOLE("bob")), AREG_OK);
     users.count--;
     assert_ptr_equal(users_find(&users, "alice"), &users.at[2]);
@@ -65,9 +62,8 @@ static void only_listed_users_are_found_and_anonymous_by_no_key(void **state)
     assert_null(users_find_key(&users, "anonymous"));
 }
 
-static void a_file_with_a_doubtful_setting_is_refused(void **state)
+static void a_file_with_a_doubtful_setting_is_refused(void **)
 {
-    (void)state;
     static const struct {
         const char *text;
         const char *reason;
@@ -99,9 +95,8 @@ static void a_file_with_a_doubtful_setting_is_refused(void **state)
     assert_int_equal(users_read(&users, PATH "/below-a-file", why), AREG_EACCES);
 }
 
-static void a_setting_that_is_too_long_is_refused_and_never_cut(void **state)
+static void a_setting_that_is_too_long_is_refused_and_never_cut(void **)
 {
-    (void)state;
     static const struct {
         const char *name;
         int bytes_max;
@@ -116,9 +111,8 @@ static void a_setting_that_is_too_long_is_refused_and_never_cut(void **state)
     assert_int_equal(user_access(&users.at[users.count - 1], value + 1, ""), ACCESS_WRITE);
 }
 
-static void the_rights_of_a_removed_user_never_pass_silently_to_the_one_before(void **state)
+static void the_rights_of_a_removed_user_never_pass_silently_to_the_one_before(void **)
 {
-    (void)state;
 #define IGNORED "follows a user that is commented out, and is ignored"
 #define BELONGS "belongs to the user al of line 1"
     static const struct {
@@ -153,9 +147,8 @@ static void the_rights_of_a_removed_user_never_pass_silently_to_the_one_before(v
     }
 }
 
-static void users_are_written_one_on_a_line_and_only_for_the_owner_of_the_file(void **state)
+static void users_are_written_one_on_a_line_and_only_for_the_owner_of_the_file(void **)
 {
-    (void)state;
     char text[512] = "";
     assert_int_equal(
         read_text(WHOLE("al") "\n" WRITES "create_buckets = \"yes\"; read = \"a\"; append = \"b\";\n" WHOLE(
@@ -174,9 +167,8 @@ static void users_are_written_one_on_a_line_and_only_for_the_owner_of_the_file(v
     assert_int_equal(mode_of("new.conf"), 0600);
 }
 
-static void without_memory_no_user_is_added_and_the_file_stays(void **state)
+static void without_memory_no_user_is_added_and_the_file_stays(void **)
 {
-    (void)state;
     memory_fail(1, false);
     assert_string_equal(users_set(&users, "user", "al"), "out of memory");
     assert_int_equal(users.count, 0);
@@ -189,9 +181,8 @@ static void without_memory_no_user_is_added_and_the_file_stays(void **state)
     assert_non_null(users_find(&users, "al"));
 }
 
-static void a_file_that_would_be_too_large_to_read_does_not_replace_the_present_one(void **state)
+static void a_file_that_would_be_too_large_to_read_does_not_replace_the_present_one(void **)
 {
-    (void)state;
     char text[PATTERNS_BYTES_MAX + 1];
     struct stat status;
     assert_int_equal(read_text(""), AREG_OK);

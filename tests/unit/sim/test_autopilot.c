@@ -55,9 +55,8 @@ static enum autopilot_state measure_once(struct calm *calm)
     return run.facts.state;
 }
 
-static void a_value_counts_whichever_member_has_missed_it(void **state)
+static void a_value_counts_whichever_member_has_missed_it(void **)
 {
-    (void)state;
     for (unsigned host = 0; host < HOST_COUNT; host++) {
         struct calm calm;
         open_cluster(&calm, 1);
@@ -70,9 +69,8 @@ static void a_value_counts_whichever_member_has_missed_it(void **state)
     }
 }
 
-static void deleted_keys_neither_count_nor_hide_a_value(void **state)
+static void deleted_keys_neither_count_nor_hide_a_value(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 4 };
     struct calm calm;
     open_cluster(&calm, KEY_COUNT);
@@ -91,9 +89,8 @@ static bool is_listing(const struct transit *transit, void *arg)
     return transit->kind == MESSAGE_LIST_KEYS;
 }
 
-static void a_pool_that_cannot_be_listed_is_not_taken_for_empty(void **state)
+static void a_pool_that_cannot_be_listed_is_not_taken_for_empty(void **)
 {
-    (void)state;
     struct calm calm;
     open_cluster(&calm, 1);
     calm.sim->holds = is_listing;

@@ -20,9 +20,8 @@ static struct sim_options short_options(enum sim_map_use map)
                                 .faults = 1u << FAULT_DELAY | 1u << FAULT_LOSS | 1u << FAULT_PARTITION};
 }
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {
         [PLANT_EXPORT_TRUSTS_LISTING] = 4,   [PLANT_EXPORT_ALWAYS_SAME] = 3,     [PLANT_EXPORT_FORGETS_DELETION] = 8,
         [PLANT_EXPORT_IGNORES_APPENDS] = 16, [PLANT_IMPORT_WITHOUT_GAP] = 9,     [PLANT_IMPORT_SETS_LOG_BACK] = 12,
@@ -35,9 +34,8 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     const struct sim_options without_map = short_options(SIM_MAP_OFF);
     const struct sim_options with_map = short_options(SIM_MAP_ON);
     plant_assert_none_found(&without_map, 5);
@@ -53,9 +51,8 @@ static struct sim_options disaster_options(enum sim_map_use map)
     return options;
 }
 
-static void the_planted_bugs_of_a_recovery_are_found(void **state)
+static void the_planted_bugs_of_a_recovery_are_found(void **)
 {
-    (void)state;
     static const unsigned seeds_without_map[PLANT_COUNT] = {[PLANT_IMPORT_LEAVES_HOLES] = 20};
     static const unsigned seeds_with_map[PLANT_COUNT] = {[PLANT_RESCUE_WITHOUT_HOLDS] = 25};
     const struct sim_options without_map = disaster_options(SIM_MAP_OFF);
@@ -64,18 +61,16 @@ static void the_planted_bugs_of_a_recovery_are_found(void **state)
     assert_int_equal(plant_find_all(&with_map, seeds_with_map), 0);
 }
 
-static void after_a_disaster_the_cluster_has_what_has_survived_or_was_exported(void **state)
+static void after_a_disaster_the_cluster_has_what_has_survived_or_was_exported(void **)
 {
-    (void)state;
     const struct sim_options without_map = disaster_options(SIM_MAP_OFF);
     const struct sim_options with_map = disaster_options(SIM_MAP_ON);
     plant_assert_none_found(&without_map, 6);
     plant_assert_none_found(&with_map, 3);
 }
 
-static void a_run_exports_and_imports_and_can_be_repeated(void **state)
+static void a_run_exports_and_imports_and_can_be_repeated(void **)
 {
-    (void)state;
     struct sim_options options = short_options(SIM_MAP_OFF);
     struct sim_report first;
     struct sim_report second;

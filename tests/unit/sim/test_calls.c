@@ -29,18 +29,16 @@ static struct sim_options options_with_calls(void)
                                 .op_count = 400};
 }
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_calls && !plant_info(plant)->has_own_test);
     const struct sim_options options = options_with_calls();
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     enum { SEED_COUNT = 12 };
     struct sim_options options = options_with_calls();
     options.faults |= 1 << FAULT_CRASH | 1 << FAULT_PARTITION | 1 << FAULT_CLIENT;

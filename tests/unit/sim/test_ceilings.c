@@ -20,9 +20,8 @@ static uint64_t put_in_two_rounds(struct calm *calm, uint32_t client_index, uint
     return calm->report.commit_count - before_count;
 }
 
-static void a_write_takes_two_rounds_and_one_commit_also_of_an_unseen_key_and_after_crashes(void **state)
+static void a_write_takes_two_rounds_and_one_commit_also_of_an_unseen_key_and_after_crashes(void **)
 {
-    (void)state;
     for (const char *const *code = calm_codes; *code; code++) {
         struct calm calm;
         calm_init(
@@ -53,9 +52,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     (1u << FAULT_DELAY | 1u << FAULT_LOSS | 1u << FAULT_DUP | 1u << FAULT_REORDER | 1u << FAULT_CRASH |                \
      1u << FAULT_RESTART | 1u << FAULT_RECONFIG)
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     const struct sim_options options = {.seed = search_seed(),
                                         .pool = SIM_POOL_NOT_PLAIN,
                                         .is_transactional = true,

@@ -90,9 +90,8 @@ static void check_operations(struct calm *calm, size_t value_bytes, unsigned que
     }
 }
 
-static void an_uncontended_write_takes_two_rounds_and_n_kths_a_read_one_round_and_k_fragments(void **state)
+static void an_uncontended_write_takes_two_rounds_and_n_kths_a_read_one_round_and_k_fragments(void **)
 {
-    (void)state;
     static const size_t sizes[] = {8, 9, 10, 11, 13, 100, 4096, 65537, 1 << 20};
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct calm calm;
@@ -111,9 +110,8 @@ static void an_uncontended_write_takes_two_rounds_and_n_kths_a_read_one_round_an
     }
 }
 
-static void without_a_pause_between_operations_they_cost_the_same(void **state)
+static void without_a_pause_between_operations_they_cost_the_same(void **)
 {
-    (void)state;
     enum { OP_COUNT = 200, VALUE_BYTES = 900 };
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct calm calm;
@@ -139,9 +137,8 @@ static void without_a_pause_between_operations_they_cost_the_same(void **state)
     }
 }
 
-static void hosts_that_are_known_to_be_down_cost_nothing(void **state)
+static void hosts_that_are_known_to_be_down_cost_nothing(void **)
 {
-    (void)state;
     enum { VALUE_BYTES = 900 };
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct calm calm;
@@ -167,9 +164,8 @@ static void hosts_that_are_known_to_be_down_cost_nothing(void **state)
 
 /* ---------------------------------------------------------------- after an abandoned write */
 
-static void a_read_that_finishes_an_abandoned_write_takes_two_rounds_and_sends_only_what_is_missing(void **state)
+static void a_read_that_finishes_an_abandoned_write_takes_two_rounds_and_sends_only_what_is_missing(void **)
 {
-    (void)state;
     enum { VALUE_BYTES = 900, WRITER = 0, READER = 1 };
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct calm calm;
@@ -198,9 +194,8 @@ static void a_read_that_finishes_an_abandoned_write_takes_two_rounds_and_sends_o
     }
 }
 
-static void an_abandoned_write_that_nobody_can_read_costs_readers_that_meet_it_one_more_round_trip(void **state)
+static void an_abandoned_write_that_nobody_can_read_costs_readers_that_meet_it_one_more_round_trip(void **)
 {
-    (void)state;
     enum { VALUE_BYTES = 900, WRITER = 0, READER = 1, DELAY_NS = 700 * 1000 };
     unsigned met_count = 0;
     for (unsigned i = 0; calm_codes[i]; i++) {
@@ -272,9 +267,8 @@ static void check_storage_at_rest(const char *code_text, unsigned delta, uint64_
     calm_fini(&calm);
 }
 
-static void storage_at_rest_is_n_kths_of_what_lives_whatever_delta(void **state)
+static void storage_at_rest_is_n_kths_of_what_lives_whatever_delta(void **)
 {
-    (void)state;
     for (unsigned i = 0; calm_codes[i]; i++)
         for (unsigned j = 0; j < DELTA_COUNT; j++)
             check_storage_at_rest(calm_codes[i], deltas[j], i + 100 * j);
@@ -312,9 +306,8 @@ static unsigned entry_count_under_load(const char *code_text, unsigned delta, un
     return entry_count_max;
 }
 
-static void storage_under_load_is_delta_and_one_n_kths_or_one_more_than_there_are_writers(void **state)
+static void storage_under_load_is_delta_and_one_n_kths_or_one_more_than_there_are_writers(void **)
 {
-    (void)state;
     static const unsigned client_counts[] = {1, 2, 4, 12};
     printf("entries of one register on one host under load, at most:\n");
     for (unsigned i = 0; calm_codes[i]; i++) {

@@ -90,9 +90,8 @@ static struct tally run(const struct plan *plan, enum plant plant)
     return tally;
 }
 
-static void small_puts_meet_their_deadlines_beside_bulk_writers_who_lose_little(void **state)
+static void small_puts_meet_their_deadlines_beside_bulk_writers_who_lose_little(void **)
 {
-    (void)state;
     struct plan plan = {
         .bulk_count = BULK_COUNT, .urgent_count = 8, .urgent_bytes = 256, .interval_ns = 10 * MS, .run_ns = SECOND};
     const struct tally without = run(&plan, PLANT_NONE);
@@ -105,9 +104,8 @@ static void small_puts_meet_their_deadlines_beside_bulk_writers_who_lose_little(
 }
 
 /* The urgent puts alone are more than the disks can write, and all of them are still before their deadline. */
-static void urgent_puts_without_a_pause_starve_nobody(void **state)
+static void urgent_puts_without_a_pause_starve_nobody(void **)
 {
-    (void)state;
     const struct plan plan = {.bulk_count = 1,
                               .urgent_count = 12,
                               .urgent_bytes = BULK_BYTES,
@@ -121,9 +119,8 @@ static void urgent_puts_without_a_pause_starve_nobody(void **state)
     assert_true(run(&plan, PLANT_DUE_STARVES).has_broken_q1);
 }
 
-static void under_overload_late_puts_leave_the_disk_to_those_that_can_still_be_in_time(void **state)
+static void under_overload_late_puts_leave_the_disk_to_those_that_can_still_be_in_time(void **)
 {
-    (void)state;
     const struct plan plan = {.urgent_count = URGENT_MAX,
                               .urgent_bytes = BULK_BYTES,
                               .interval_ns = 3 * MS,
@@ -136,9 +133,8 @@ static void under_overload_late_puts_leave_the_disk_to_those_that_can_still_be_i
 }
 
 /* A write needs two commits there, and one round of the bulk writers takes 50 ms. */
-static void claims_of_a_decided_pool_have_the_deadline_too(void **state)
+static void claims_of_a_decided_pool_have_the_deadline_too(void **)
 {
-    (void)state;
     const struct plan plan = {.pool = SIM_POOL_DECIDED,
                               .bulk_count = BULK_COUNT,
                               .urgent_count = 8,

@@ -24,9 +24,8 @@ static struct tag assert_rounds(struct calm *calm, const struct sim_op *op, enum
     return op->tag;
 }
 
-static void without_rivals_a_write_takes_two_rounds_and_a_read_one(void **state)
+static void without_rivals_a_write_takes_two_rounds_and_a_read_one(void **)
 {
-    (void)state;
     for (const char *const *code = calm_codes; *code; code++) {
         struct calm calm;
         calm_init(&calm, &(struct calm_options){.code = *code, .pool = SIM_POOL_DECIDED, .client_count = 3});
@@ -43,9 +42,8 @@ static void without_rivals_a_write_takes_two_rounds_and_a_read_one(void **state)
     }
 }
 
-static void after_a_move_a_conditional_write_takes_three_rounds(void **state)
+static void after_a_move_a_conditional_write_takes_three_rounds(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){
                          .code = "repl:3", .pool = SIM_POOL_DECIDED, .key_count = 2, .reconfigurer_count = 1});
@@ -75,9 +73,8 @@ static struct tag race(struct calm *calm, unsigned writer_count, struct tag base
     return calm->sim->ops[first].tag;
 }
 
-static void of_the_writers_on_one_base_exactly_one_succeeds(void **state)
+static void of_the_writers_on_one_base_exactly_one_succeeds(void **)
 {
-    (void)state;
     const uint64_t seed = search_seed();
     for (const char *const *code = calm_codes; *code; code++) {
         struct calm calm;
@@ -92,9 +89,8 @@ static void of_the_writers_on_one_base_exactly_one_succeeds(void **state)
     }
 }
 
-static void a_distant_writer_finishes_beside_a_near_one_that_never_pauses(void **state)
+static void a_distant_writer_finishes_beside_a_near_one_that_never_pauses(void **)
 {
-    (void)state;
     /* The near writer's messages take 1 ms. Rivals wait only for a put that takes more than 20 ms; just below that, the
      * distant writer needs luck. */
     static const unsigned factors[] = {3, 15, 30, 100};
@@ -124,9 +120,8 @@ static void assert_broken(struct calm *calm, const char *name)
     calm->report.broken[0] = calm->report.why[0] = 0;
 }
 
-static void false_outcomes_and_replies_are_noticed(void **state)
+static void false_outcomes_and_replies_are_noticed(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .pool = SIM_POOL_DECIDED});
     struct sim_op op = *put_over(&calm, 0, TAG_ZERO);
@@ -155,9 +150,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_CAS_NO_FINISH] = 3, [PLANT_CAS_HASTY] = 8,       [PLANT_CAS_PLAIN_MOVE] = 35,
 };
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_decided && !plant_info(plant)->scenario &&
                                                       !plant_info(plant)->needs_calls &&
@@ -198,9 +192,8 @@ const struct log_result *__wrap_log_op_result(const struct log_op *op)
     return &result;
 }
 
-static void false_results_of_a_log_are_noticed(void **state)
+static void false_results_of_a_log_are_noticed(void **)
 {
-    (void)state;
     static const char *const names[] = {"", "L1", "L2", "L3"};
     const struct sim_options options = {.seed = 1,
                                         .pool = SIM_POOL_DECIDED,

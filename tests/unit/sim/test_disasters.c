@@ -7,9 +7,8 @@
 
 #include <cmocka.h>
 
-static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **state)
+static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **)
 {
-    (void)state;
     struct sim_disasters sum = {0};
     for (uint64_t seed = 1; seed <= 20; seed++) {
         const struct sim_options options = {
@@ -29,9 +28,8 @@ static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **s
     assert_true(sum.without_lapse > 0 && sum.values_kept > 0 && sum.hosts_fenced > 0);
 }
 
-static void a_cluster_with_a_map_is_rescued_and_restored(void **state)
+static void a_cluster_with_a_map_is_rescued_and_restored(void **)
 {
-    (void)state;
     struct sim_disasters sum = {0};
     for (uint64_t seed = 1; seed <= 4 || sum.with_lost_hosts == 0 || sum.with_restore == 0; seed++) {
         const struct sim_options options = {.seed = seed,
@@ -53,9 +51,8 @@ static void a_cluster_with_a_map_is_rescued_and_restored(void **state)
     assert_true(sum.values_kept > 0);
 }
 
-static void objects_and_a_watcher_outlast_the_disaster_of_a_cluster_with_a_map(void **state)
+static void objects_and_a_watcher_outlast_the_disaster_of_a_cluster_with_a_map(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 4; seed++) {
         const bool has_objects = seed % 2;
         const struct sim_options options = {.seed = seed,

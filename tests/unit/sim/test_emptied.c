@@ -38,9 +38,8 @@ static void assert_refuses_also_after_a_restart(struct calm *calm, const struct 
 }
 
 /* The seed chooses the second pool, which has key 1. */
-static void a_pool_does_not_serve_as_a_new_one_beside_a_wider_pool(void **state)
+static void a_pool_does_not_serve_as_a_new_one_beside_a_wider_pool(void **)
 {
-    (void)state;
     enum { WIDTH_MAX = 3 };
     unsigned widths = 0; /* bitmap of those that were tried */
     for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -59,9 +58,8 @@ static void a_pool_does_not_serve_as_a_new_one_beside_a_wider_pool(void **state)
     assert_true(widths >> WIDTH_MAX & 1);
 }
 
-static void a_pool_does_not_serve_as_a_new_one_beside_hosts_with_the_map(void **state)
+static void a_pool_does_not_serve_as_a_new_one_beside_hosts_with_the_map(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){
                          .code = "repl:3", .seed = 1, .host_count = 6, .reconfigurer_count = 1, .editor_count = 1});

@@ -47,9 +47,8 @@ static void pop_both(struct timer_heap *events, struct twin *twin)
     assert_int_equal(event.a, expected.a);
 }
 
-static void events_leave_in_the_order_of_a_sorted_list(void **state)
+static void events_leave_in_the_order_of_a_sorted_list(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static struct twin twin;
     for (unsigned round = 0; round < 60; round++) {
@@ -77,9 +76,8 @@ static void events_leave_in_the_order_of_a_sorted_list(void **state)
     }
 }
 
-static void the_largest_times_and_ties_are_ordered_too(void **state)
+static void the_largest_times_and_ties_are_ordered_too(void **)
 {
-    (void)state;
     struct timer_heap events = {0};
     static const uint64_t times[] = {UINT64_MAX, 0, UINT64_MAX - 1, 1};
     static const uint64_t ties[] = {UINT64_MAX, 0};

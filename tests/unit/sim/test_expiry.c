@@ -409,9 +409,8 @@ static bool fails(const struct schedule *schedule, const char *code, enum plant 
     return calm.report.broken[0] != 0;
 }
 
-static void keys_expire_on_time_in_all_schedules(void **state)
+static void keys_expire_on_time_in_all_schedules(void **)
 {
-    (void)state;
     unsigned failed_count = 0;
     for (unsigned i = 0; i < SCHEDULE_COUNT; i++) {
         failed_count += fails(&schedules[i], "repl:3", PLANT_NONE);
@@ -420,9 +419,8 @@ static void keys_expire_on_time_in_all_schedules(void **state)
     assert_int_equal(failed_count, 0);
 }
 
-static void every_planted_bug_fails_its_schedule(void **state)
+static void every_planted_bug_fails_its_schedule(void **)
 {
-    (void)state;
     unsigned found_count = 0;
     for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
         for (unsigned j = 0; j < 2 && schedules[i].finds[j] != PLANT_NONE; j++)
@@ -471,9 +469,8 @@ static bool holds_many(const struct transit *transit, void *arg)
     return memmem(transit->header.at, transit->header.bytes, "many/", 5) != NULL;
 }
 
-static void keys_expire_on_time_while_other_shards_do_not_answer(void **state)
+static void keys_expire_on_time_while_other_shards_do_not_answer(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_shards(&calm, 4);
     const uint64_t due_ns = calm.sim->now_ns + 2 * SECOND;
@@ -494,9 +491,8 @@ static void keys_expire_on_time_while_other_shards_do_not_answer(void **state)
 }
 
 /* One of the keys is due with the others, and one after them. The last is of the same kind as they are. */
-static void a_backlog_delays_no_other_key_of_its_shard(void **state)
+static void a_backlog_delays_no_other_key_of_its_shard(void **)
 {
-    (void)state;
     enum { LAST = 1900 };
     struct calm calm;
     begin_with_shards(&calm, 1);
@@ -518,9 +514,8 @@ static void a_backlog_delays_no_other_key_of_its_shard(void **state)
 }
 
 /* A round takes longer than the delay between two turns, so all members compete for each key. */
-static void keys_expire_where_a_delete_outlasts_its_first_timeout(void **state)
+static void keys_expire_where_a_delete_outlasts_its_first_timeout(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_shards(&calm, 1);
     const uint64_t due_ns = calm.sim->now_ns + SECOND;
@@ -533,9 +528,8 @@ static void keys_expire_where_a_delete_outlasts_its_first_timeout(void **state)
     end(&calm);
 }
 
-static void registers_that_do_not_answer_leave_probes_to_the_other_keys_of_their_shard(void **state)
+static void registers_that_do_not_answer_leave_probes_to_the_other_keys_of_their_shard(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_shards(&calm, 1);
     put(&calm, EXPIRY_KEY_COUNT, 100);
@@ -561,9 +555,8 @@ static struct sim_options random_options(void)
                                 .op_count = 20};
 }
 
-static void keys_and_leases_expire_under_random_faults(void **state)
+static void keys_and_leases_expire_under_random_faults(void **)
 {
-    (void)state;
     struct sim_options options = random_options();
     options.repairs = SIM_REPAIRS_ANY;
     options.roles = SIM_ROLES_ANY;
@@ -572,17 +565,15 @@ static void keys_and_leases_expire_under_random_faults(void **state)
     plant_assert_none_found(&options, 8);
 }
 
-static void keys_expire_after_disasters(void **state)
+static void keys_expire_after_disasters(void **)
 {
-    (void)state;
     struct sim_options options = random_options();
     options.has_disaster = true;
     plant_assert_none_found(&options, 2);
 }
 
-static void random_runs_find_the_bugs_that_need_no_schedule(void **state)
+static void random_runs_find_the_bugs_that_need_no_schedule(void **)
 {
-    (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {
         [PLANT_EXPIRY_WITHOUT_BASE] = 5,  [PLANT_EXPIRY_ON_TAG] = 20,    [PLANT_EXPIRY_ON_READ] = 30,
         [PLANT_EXPIRY_FOLLOWS_JUMP] = 15, [PLANT_EXPIRY_WALL_CLOCK] = 5, [PLANT_MOVE_DROPS_ATTRIBUTES] = 4};

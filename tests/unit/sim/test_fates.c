@@ -61,9 +61,8 @@ static void assert_only_harmed_is_excused(void)
     sim_destroy(calm.sim);
 }
 
-static void on_lost_gives_up_only_the_key_that_it_replaces(void **state)
+static void on_lost_gives_up_only_the_key_that_it_replaces(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         begin("rs:5,3", pool);
         assert_true(disaster_damage_fragments(calm.sim, A, 0, HARMED));
@@ -73,9 +72,8 @@ static void on_lost_gives_up_only_the_key_that_it_replaces(void **state)
     }
 }
 
-static void force_gives_up_only_the_key_whose_last_write_the_survivor_has_missed(void **state)
+static void force_gives_up_only_the_key_whose_last_write_the_survivor_has_missed(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         begin("repl:3", pool);
         calm_hold(&calm, MESSAGE_PUT_DATA, 1 << A);
@@ -89,9 +87,8 @@ static void force_gives_up_only_the_key_whose_last_write_the_survivor_has_missed
     }
 }
 
-static void rot_beside_an_old_copy_excuses_only_its_own_key(void **state)
+static void rot_beside_an_old_copy_excuses_only_its_own_key(void **)
 {
-    (void)state;
     begin("ec:2+1", SIM_POOL_PLAIN);
     assert_true(disaster_rot(calm.sim, A, 0, sim_key_name(calm.sim, HARMED)));
     voters_add(&calm.sim->configs[0]->rotted, A);

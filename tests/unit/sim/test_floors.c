@@ -11,9 +11,8 @@
 
 #include <cmocka.h>
 
-static void random_runs_with_changes_break_nothing(void **state)
+static void random_runs_with_changes_break_nothing(void **)
 {
-    (void)state;
     const struct sim_options options = {.seed = search_seed(),
                                         .pool = SIM_POOL_NOT_PLAIN,
                                         .is_transactional = true,
@@ -71,9 +70,8 @@ static bool appends_twice(enum plant plant)
     return !is_done;
 }
 
-static void an_append_remembers_its_put_under_another_floor(void **state)
+static void an_append_remembers_its_put_under_another_floor(void **)
 {
-    (void)state;
     assert_false(appends_twice(PLANT_NONE));
     assert_true(appends_twice(PLANT_LOG_TRUSTS_FLOOR));
 }
@@ -96,9 +94,8 @@ static bool is_accepted(uint64_t delete_z, struct history_op last)
     return search_check(version_order_check, ops, 3, false).violation.op_count == 0;
 }
 
-static void a_floor_tag_needs_a_delete_below_it(void **state)
+static void a_floor_tag_needs_a_delete_below_it(void **)
 {
-    (void)state;
     const struct history_op read = {.kind = HISTORY_READ, .version = {FLOOR_Z_MIN, 0}};
     const struct history_op create = {
         .kind = HISTORY_WRITE, .has_value = true, .has_base = true, .version = {FLOOR_Z_MIN + 9, 1}};

@@ -64,9 +64,8 @@ static void lose_a_host(unsigned host_count, uint16_t shard_count)
     calm_fini(&calm);
 }
 
-static void a_lost_host_is_rebuilt_by_changing_only_its_shards(void **state)
+static void a_lost_host_is_rebuilt_by_changing_only_its_shards(void **)
 {
-    (void)state;
     if (secure_getenv("AREG_TEST_SLOW"))
         lose_a_host(HOST_COUNT_MAX, MAP_SHARD_COUNT_MAX - 1);
     else

@@ -73,9 +73,8 @@ static void lose_twice(const char *text, enum sim_pool pool, struct voters first
     calm_fini(&calm);
 }
 
-static void a_write_during_any_outage_survives_any_other_that_follows_at_once(void **state)
+static void a_write_during_any_outage_survives_any_other_that_follows_at_once(void **)
 {
-    (void)state;
     static const char *const codes[] = {"ec:2+1", "ec:3+2"};
     for (unsigned i = 0; i < 2 * 2; i++) {
         const unsigned tolerance = 1 + i / 2;
@@ -87,9 +86,8 @@ static void a_write_during_any_outage_survives_any_other_that_follows_at_once(vo
     }
 }
 
-static void each_member_that_is_down_costs_m_fragments_until_it_has_caught_up(void **state)
+static void each_member_that_is_down_costs_m_fragments_until_it_has_caught_up(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++)
         for (unsigned down_count = 0; down_count <= 2; down_count++) {
             struct calm calm;
@@ -106,9 +104,8 @@ static void each_member_that_is_down_costs_m_fragments_until_it_has_caught_up(vo
         }
 }
 
-static void the_handoffs_for_a_late_member_are_freed_within_seconds(void **state)
+static void the_handoffs_for_a_late_member_are_freed_within_seconds(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "ec:3+2", SIM_POOL_DECIDED);
     calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 4);
@@ -121,9 +118,8 @@ static void the_handoffs_for_a_late_member_are_freed_within_seconds(void **state
     calm_fini(&calm);
 }
 
-static void the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value(void **state)
+static void the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "ec:5+4"});
     assert_int_equal(put(&calm, 0), AREG_OK);
@@ -137,9 +133,8 @@ static void the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value
     calm_fini(&calm);
 }
 
-static void operations_take_no_further_round_while_members_are_known_to_be_down(void **state)
+static void operations_take_no_further_round_while_members_are_known_to_be_down(void **)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 8; seed++) {
         struct calm calm;
         calm_init(&calm,
@@ -158,9 +153,8 @@ static void operations_take_no_further_round_while_members_are_known_to_be_down(
     }
 }
 
-static void a_reader_that_keeps_meeting_new_values_takes_one_round(void **state)
+static void a_reader_that_keeps_meeting_new_values_takes_one_round(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin(&calm, "ec:3+2", pool);
@@ -172,9 +166,8 @@ static void a_reader_that_keeps_meeting_new_values_takes_one_round(void **state)
     }
 }
 
-static void a_change_between_rs_and_ec_sends_no_fragment(void **state)
+static void a_change_between_rs_and_ec_sends_no_fragment(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .key_count = KEY_COUNT, .reconfigurer_count = 1});
     for (uint32_t i = 0; i < KEY_COUNT; i++)
@@ -192,9 +185,8 @@ static void a_change_between_rs_and_ec_sends_no_fragment(void **state)
     calm_fini(&calm);
 }
 
-static void the_moves_of_a_change_to_ec_do_not_wait_for_a_member_that_has_died(void **state)
+static void the_moves_of_a_change_to_ec_do_not_wait_for_a_member_that_has_died(void **)
 {
-    (void)state;
     enum { MOVED_COUNT = 64 };
     struct calm calm;
     calm_init(&calm,
@@ -247,9 +239,8 @@ static unsigned count_reads_of_survey(struct calm *calm)
     return count;
 }
 
-static void a_survey_asks_only_about_new_values_whose_confirmation_has_not_arrived(void **state)
+static void a_survey_asks_only_about_new_values_whose_confirmation_has_not_arrived(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin(&calm, "ec:3+2", pool);
@@ -370,9 +361,8 @@ static bool holds(bool (*schedule)(struct calm *calm), enum plant plant)
     return has_held;
 }
 
-static void each_schedule_fails_only_with_its_planted_bug(void **state)
+static void each_schedule_fails_only_with_its_planted_bug(void **)
 {
-    (void)state;
     static const struct {
         bool (*run)(struct calm *calm);
         enum plant plant;
@@ -387,9 +377,8 @@ static void each_schedule_fails_only_with_its_planted_bug(void **state)
     assert_int_equal(wrong_count, 0);
 }
 
-static void a_listing_that_trusts_a_quorum_is_found(void **state)
+static void a_listing_that_trusts_a_quorum_is_found(void **)
 {
-    (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_LIST_TRUSTS_QUORUM] = 55};
     const struct sim_options options = {.seed = search_seed(), .code = code_handing_off(3, 2), .op_count = 60};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);

@@ -17,9 +17,8 @@
 
 /* ---------------------------------------------------------------- random runs */
 
-static void exports_are_of_one_instant_under_all_faults(void **state)
+static void exports_are_of_one_instant_under_all_faults(void **)
 {
-    (void)state;
     struct sim_options options = {.seed = search_seed(), .has_instants = true, .op_count = 100, .client_count = 3};
     struct sim_report report;
     plant_assert_none_found(&options, 2);
@@ -30,9 +29,8 @@ static void exports_are_of_one_instant_under_all_faults(void **state)
     assert_true(report.backups.exports.ok > 1);
 }
 
-static void an_export_that_sees_no_hint_of_a_lock_is_found_out(void **state)
+static void an_export_that_sees_no_hint_of_a_lock_is_found_out(void **)
 {
-    (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_EXPORT_IGNORES_LOCKS] = 25};
     const struct sim_options options = {.seed = search_seed(),
                                         .has_instants = true,
@@ -151,9 +149,8 @@ static void delete_and_compact(size_t value)
     calm_idle(&story.calm, 3 * SECOND);
 }
 
-static void a_key_is_absent_if_a_compaction_has_dropped_its_tombstone_since_it_was_read(void **state)
+static void a_key_is_absent_if_a_compaction_has_dropped_its_tombstone_since_it_was_read(void **)
 {
-    (void)state;
     assert_int_equal(export_with(delete_and_compact, PLANT_NONE), 21);
     assert_int_equal(export_with(delete_and_compact, PLANT_EXPORT_MISSES_COMPACTION), 1021);
 }
@@ -178,9 +175,8 @@ static void outlast_the_pause(size_t value)
     }
 }
 
-static void what_was_read_in_a_pause_is_checked_too(void **state)
+static void what_was_read_in_a_pause_is_checked_too(void **)
 {
-    (void)state;
     assert_int_equal(export_with(outlast_the_pause, PLANT_NONE), 1123);
     assert_int_equal(export_with(outlast_the_pause, PLANT_EXPORT_TRUSTS_PAUSE), 1023);
 }
@@ -204,9 +200,8 @@ static void complete_without_a_hint(size_t value)
     }
 }
 
-static void a_key_is_read_again_until_a_read_reaches_its_hint(void **state)
+static void a_key_is_read_again_until_a_read_reaches_its_hint(void **)
 {
-    (void)state;
     assert_int_equal(export_with(complete_without_a_hint, PLANT_NONE), 1122);
     assert_int_equal(export_with(complete_without_a_hint, PLANT_EXPORT_FORGETS_HINT), 1022);
 }
@@ -236,9 +231,8 @@ static void write_during_a_change(size_t value)
     story.on_held = release_after_a_second;
 }
 
-static void during_a_change_the_hints_of_the_new_members_are_awaited(void **state)
+static void during_a_change_the_hints_of_the_new_members_are_awaited(void **)
 {
-    (void)state;
     assert_int_equal(export_with(write_during_a_change, PLANT_NONE), 1122);
 }
 

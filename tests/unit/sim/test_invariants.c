@@ -36,9 +36,8 @@ static struct twin *twin_find(struct twin *twins, unsigned count, uint32_t key_i
     return NULL;
 }
 
-static void a_tag_names_what_it_named_when_it_was_first_seen(void **state)
+static void a_tag_names_what_it_named_when_it_was_first_seen(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 4, SEEN_COUNT = 20000 };
     static struct twin twins[60 * 20 * KEY_COUNT];
     unsigned count = 0;
@@ -67,9 +66,8 @@ static void a_tag_names_what_it_named_when_it_was_first_seen(void **state)
     calm_fini(&calm);
 }
 
-static void a_tag_names_one_value_in_each_of_its_properties(void **state)
+static void a_tag_names_one_value_in_each_of_its_properties(void **)
 {
-    (void)state;
     static const struct entry entries[] = {
         {.tag = {1, 1}, .value_digest = 5, .value_bytes = 6},
         {.tag = {1, 1}, .value_digest = 4, .value_bytes = 6},
@@ -198,9 +196,8 @@ static void change_a_value(struct stored_register *found)
     found->entries[2].entry.value_digest++;
 }
 
-static void what_a_host_may_do_breaks_nothing(void **state)
+static void what_a_host_may_do_breaks_nothing(void **)
 {
-    (void)state;
     static hands_fn *const hands[] = {keep_all, trim_well, trim_at_the_limit};
     for (unsigned i = 0; i < sizeof hands / sizeof hands[0]; i++) {
         struct calm calm;
@@ -210,9 +207,8 @@ static void what_a_host_may_do_breaks_nothing(void **state)
     }
 }
 
-static void what_a_host_may_not_do_breaks_I6_or_I7(void **state)
+static void what_a_host_may_not_do_breaks_I6_or_I7(void **)
 {
-    (void)state;
     static const struct {
         hands_fn *hands;
         const char *name;
@@ -229,9 +225,8 @@ static void what_a_host_may_not_do_breaks_I6_or_I7(void **state)
     }
 }
 
-static void what_goes_back_breaks_I7(void **state)
+static void what_goes_back_breaks_I7(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct calm calm;
         begin(&calm, "rs:5,3");
@@ -243,9 +238,8 @@ static void what_goes_back_breaks_I7(void **state)
     }
 }
 
-static void what_was_acknowledged_and_is_gone_breaks_I8(void **state)
+static void what_was_acknowledged_and_is_gone_breaks_I8(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3");
     struct store_txn *txn;
@@ -269,9 +263,8 @@ static void what_was_acknowledged_and_is_gone_breaks_I8(void **state)
     }
 }
 
-static void another_cluster_breaks_I3(void **state)
+static void another_cluster_breaks_I3(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3");
     watch_cluster(calm.sim, 0);
@@ -294,9 +287,8 @@ static struct sim_op read_op(struct calm *calm)
     return op;
 }
 
-static void an_operation_that_ends_below_its_floor_breaks_I5(void **state)
+static void an_operation_that_ends_below_its_floor_breaks_I5(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3");
     struct sim_op op = read_op(&calm);
@@ -310,9 +302,8 @@ static void an_operation_that_ends_below_its_floor_breaks_I5(void **state)
     end_broken(&calm, "I5");
 }
 
-static void an_operation_that_ends_with_what_too_few_hosts_have_breaks_I11(void **state)
+static void an_operation_that_ends_with_what_too_few_hosts_have_breaks_I11(void **)
 {
-    (void)state;
     for (unsigned holder_count = 3; holder_count <= 4; holder_count++) {
         struct calm calm;
         begin(&calm, "rs:5,3");
@@ -331,9 +322,8 @@ static void an_operation_that_ends_with_what_too_few_hosts_have_breaks_I11(void 
     }
 }
 
-static void what_was_not_written_is_not_what_is_read(void **state)
+static void what_was_not_written_is_not_what_is_read(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         struct calm calm;
         begin(&calm, "rs:5,3");
@@ -351,9 +341,8 @@ static void what_was_not_written_is_not_what_is_read(void **state)
     }
 }
 
-static void an_end_without_a_reason_is_an_outcome_that_can_not_be(void **state)
+static void an_end_without_a_reason_is_an_outcome_that_can_not_be(void **)
 {
-    (void)state;
     static const struct {
         enum client_op_kind kind;
         enum areg_error error;
@@ -389,9 +378,8 @@ static void an_end_without_a_reason_is_an_outcome_that_can_not_be(void **state)
     }
 }
 
-static void rot_and_a_fence_explain_a_lost_value_only_for_that_key_those_hosts_and_that_time(void **state)
+static void rot_and_a_fence_explain_a_lost_value_only_for_that_key_those_hosts_and_that_time(void **)
 {
-    (void)state;
     static const struct {
         uint32_t rotten_key_index, fenced_host_index;
         bool begins_later, is_possible;
@@ -417,9 +405,8 @@ static void rot_and_a_fence_explain_a_lost_value_only_for_that_key_those_hosts_a
     }
 }
 
-static void a_conditional_write_replaces_nothing_older_and_is_refused_for_something_else(void **state)
+static void a_conditional_write_replaces_nothing_older_and_is_refused_for_something_else(void **)
 {
-    (void)state;
     static const struct {
         struct sim_op op;
         const char *broken;
@@ -445,9 +432,8 @@ static void a_conditional_write_replaces_nothing_older_and_is_refused_for_someth
     }
 }
 
-static void an_operation_that_ends_twice_breaks_I12(void **state)
+static void an_operation_that_ends_twice_breaks_I12(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3");
     const uint32_t op_index = calm_begin(&calm, 0, CLIENT_STAT, 0, 0);
@@ -463,9 +449,8 @@ static void an_operation_that_ends_twice_breaks_I12(void **state)
     end_broken(&calm, "I12");
 }
 
-static void a_write_with_the_tag_of_an_earlier_one_or_below_breaks_turn(void **state)
+static void a_write_with_the_tag_of_an_earlier_one_or_below_breaks_turn(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct calm calm;
         begin(&calm, "rs:5,3");
@@ -481,9 +466,8 @@ static void a_write_with_the_tag_of_an_earlier_one_or_below_breaks_turn(void **s
     }
 }
 
-static void a_listing_without_what_was_written_before_is_broken(void **state)
+static void a_listing_without_what_was_written_before_is_broken(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct calm calm;
         begin(&calm, "rs:5,3");

@@ -34,23 +34,20 @@ static void assert_hold(struct sim_options options)
     assert_true(late_count > 0);
 }
 
-static void late_reads_are_atomic_beside_writes_and_deletes(void **state)
+static void late_reads_are_atomic_beside_writes_and_deletes(void **)
 {
-    (void)state;
     assert_hold(late_options());
 }
 
-static void late_reads_are_atomic_beside_changes_and_crashes(void **state)
+static void late_reads_are_atomic_beside_changes_and_crashes(void **)
 {
-    (void)state;
     struct sim_options options = late_options();
     options.faults |= 1u << FAULT_RECONFIG | 1u << FAULT_RESTART;
     assert_hold(options);
 }
 
-static void late_reads_are_atomic_beside_compactions(void **state)
+static void late_reads_are_atomic_beside_compactions(void **)
 {
-    (void)state;
     struct sim_options options = late_options();
     options.pool = SIM_POOL_DECIDED;
     options.is_transactional = options.has_ttls = true;
@@ -58,9 +55,8 @@ static void late_reads_are_atomic_beside_compactions(void **state)
     assert_hold(options);
 }
 
-static void a_fetched_fragment_that_stands_in_for_its_successor_is_found(void **state)
+static void a_fetched_fragment_that_stands_in_for_its_successor_is_found(void **)
 {
-    (void)state;
     const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_FETCHED_OTHER_FRAGMENT] = 3};
     struct sim_options options = late_options();
     options.code = code_plain(3, 1);

@@ -63,9 +63,8 @@ static void check_quiescent(const struct calm_options *options)
     calm_fini(&calm);
 }
 
-static void a_quiescent_write_takes_4d_to_4D_and_a_read_2d_to_2D(void **state)
+static void a_quiescent_write_takes_4d_to_4D_and_a_read_2d_to_2D(void **)
 {
-    (void)state;
     for_all(check_quiescent);
 }
 
@@ -93,9 +92,8 @@ static void check_write_back(const struct calm_options *options)
     calm_fini(&calm);
 }
 
-static void a_read_that_writes_back_takes_4d_to_4D_and_2D_more_if_it_had_to_fetch(void **state)
+static void a_read_that_writes_back_takes_4d_to_4D_and_2D_more_if_it_had_to_fetch(void **)
 {
-    (void)state;
     for_all(check_write_back);
 }
 
@@ -153,9 +151,8 @@ static void crowd(const struct calm_options *options, struct tally *tally)
     calm_fini(&calm);
 }
 
-static void under_load_writes_take_4d_to_4D_and_reads_2d_to_6D(void **state)
+static void under_load_writes_take_4d_to_4D_and_reads_2d_to_6D(void **)
 {
-    (void)state;
     for (unsigned i = 0; calm_codes[i]; i++) {
         for (unsigned j = 0; j < DELAY_COUNT; j++) {
             struct tally tally = {0};

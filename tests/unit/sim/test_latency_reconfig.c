@@ -299,9 +299,8 @@ static const struct delays delays_of[] = {{PATTERN_ALL_D, 100 * US, 1},
                                           {PATTERN_SLOW_CLIENTS, 2 * US, 150}};
 enum { DELAYS_COUNT = sizeof delays_of / sizeof delays_of[0] };
 
-static void an_operation_takes_no_longer_than_the_configurations_that_it_meets_allow(void **state)
+static void an_operation_takes_no_longer_than_the_configurations_that_it_meets_allow(void **)
 {
-    (void)state;
     enum { CHANGE_COUNT = 20 };
     struct random_source random = test_random();
     for (unsigned i = 0; i < FAMILY_COUNT; i++) {
@@ -347,9 +346,8 @@ static uint64_t time_of_a_late_successor(enum client_op_kind kind)
     return latency_ns / delay_ns;
 }
 
-static void a_stat_that_hears_of_the_successor_when_it_tells_directories_takes_a_round_more_than_a_read(void **state)
+static void a_stat_that_hears_of_the_successor_when_it_tells_directories_takes_a_round_more_than_a_read(void **)
 {
-    (void)state;
     /* The terms: get-data with the directory update, put-config, get-data in the successor, put-data there. */
     assert_int_equal(time_of_a_late_successor(CLIENT_GET), 4 + 2 + 2 + 4);
     assert_int_equal(time_of_a_late_successor(CLIENT_STAT), 6 + 2 + 2 + 4);
@@ -392,9 +390,8 @@ static void check_change(struct run *run)
                     2 * CHANGE_ROUNDS * max_ns + TRANSFER_POLL_NS);
 }
 
-static void a_change_alone_takes_eleven_rounds_and_the_pause_between_two_polls(void **state)
+static void a_change_alone_takes_eleven_rounds_and_the_pause_between_two_polls(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < FAMILY_COUNT; i++) {
         for (unsigned j = 0; j < DELAYS_COUNT; j++) {
@@ -479,9 +476,8 @@ static void chase(unsigned family_index, const struct delays *delays, unsigned d
     run_fini(&run);
 }
 
-static void writes_catch_up_if_changes_are_more_than_4D_apart_and_without_directories(void **state)
+static void writes_catch_up_if_changes_are_more_than_4D_apart_and_without_directories(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 2; i++) {
         chase(i, &(struct delays){PATTERN_ALL_D, 20 * MS, 1}, WRITE_DELAYS, random_next(&random));
@@ -489,9 +485,8 @@ static void writes_catch_up_if_changes_are_more_than_4D_apart_and_without_direct
     }
 }
 
-static void operations_catch_up_if_changes_are_more_than_6D_apart_or_8D_with_directories(void **state)
+static void operations_catch_up_if_changes_are_more_than_6D_apart_or_8D_with_directories(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < FAMILY_COUNT; i++) {
         const unsigned delay_count = i < 2 ? READ_DELAYS : STAT_DELAYS;
@@ -503,9 +498,8 @@ static void operations_catch_up_if_changes_are_more_than_6D_apart_or_8D_with_dir
 
 /* Each put-data arrives after the next configuration has appeared, so no write ends until the changes stop. All writes
  * then end within their usual bounds. */
-static void operations_may_be_chased_for_ever_if_changes_are_less_than_D_apart(void **state)
+static void operations_may_be_chased_for_ever_if_changes_are_less_than_D_apart(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < FAMILY_COUNT; i++) {
         struct run run;

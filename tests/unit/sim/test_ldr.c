@@ -50,9 +50,8 @@ static void assert_spent(struct spent spent, struct spent expected)
     assert_int_equal(spent.bytes_answered, expected.bytes_answered);
 }
 
-static void an_uncontended_write_takes_three_rounds_and_r_values_a_read_one_round_and_one_value(void **state)
+static void an_uncontended_write_takes_three_rounds_and_r_values_a_read_one_round_and_one_value(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT; i++) {
         struct calm calm;
         calm_init(&calm, &(struct calm_options){.code = codes[i], .seed = i, .client_count = 2});
@@ -85,9 +84,8 @@ static void an_uncontended_write_takes_three_rounds_and_r_values_a_read_one_roun
     }
 }
 
-static void hosts_that_are_known_to_be_down_cost_nothing(void **state)
+static void hosts_that_are_known_to_be_down_cost_nothing(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT; i++) {
         struct calm calm;
         calm_init(&calm, &(struct calm_options){.code = codes[i], .seed = i, .client_count = 2});
@@ -113,9 +111,8 @@ static void hosts_that_are_known_to_be_down_cost_nothing(void **state)
     }
 }
 
-static void storage_at_rest_is_r_values_of_what_lives_whatever_delta(void **state)
+static void storage_at_rest_is_r_values_of_what_lives_whatever_delta(void **)
 {
-    (void)state;
     enum { CLIENT_COUNT = 4, KEY_COUNT = 3 };
     for (unsigned i = 0; i < CODE_COUNT; i++) {
         for (unsigned delta = 0; delta <= 8; delta += 4) {
@@ -151,9 +148,8 @@ static void storage_at_rest_is_r_values_of_what_lives_whatever_delta(void **stat
     }
 }
 
-static void a_write_left_half_done_costs_a_reader_no_value_to_finish(void **state)
+static void a_write_left_half_done_costs_a_reader_no_value_to_finish(void **)
 {
-    (void)state;
     enum { WRITER = 0, READER = 1 };
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "ldr:3,3", .client_count = 2});

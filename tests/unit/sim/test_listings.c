@@ -11,9 +11,8 @@
 
 /* ---------------------------------------------------------------- planted bugs */
 
-static void a_listing_that_trusts_abandoned_writes_is_found(void **state)
+static void a_listing_that_trusts_abandoned_writes_is_found(void **)
 {
-    (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_LIST_WITHOUT_READS] = 8};
     const struct sim_options options = {.seed = search_seed(), .op_count = 30};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
@@ -56,9 +55,8 @@ static void fill(struct calm *calm, size_t value_bytes)
     calm_idle(calm, 2 * SECOND);
 }
 
-static void a_listing_of_complete_writes_takes_one_round_also_if_a_host_has_missed_them(void **state)
+static void a_listing_of_complete_writes_takes_one_round_also_if_a_host_has_missed_them(void **)
 {
-    (void)state;
     static const char *const codes[] = {"repl:3", "rs:5,3", "ldr:3,3", "grid:3x3"};
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         struct calm calm;
@@ -74,9 +72,8 @@ static void a_listing_of_complete_writes_takes_one_round_also_if_a_host_has_miss
 }
 
 /* A transfer confirms nothing, and a read quorum of a grid is no proof. */
-static void a_listing_needs_no_reads_after_a_change_to_a_grid(void **state)
+static void a_listing_needs_no_reads_after_a_change_to_a_grid(void **)
 {
-    (void)state;
     struct calm calm;
     struct code grid;
     assert_int_equal(code_parse("grid:2x2", &grid), AREG_OK);
@@ -95,9 +92,8 @@ static void a_listing_needs_no_reads_after_a_change_to_a_grid(void **state)
 /* ---------------------------------------------------------------- a slow link */
 
 /* One value takes 3 s of the watcher's timeout of 10 s. So the watch reads one at a time. */
-static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(void **state)
+static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(void **)
 {
-    (void)state;
     enum { VALUE_BYTES = 900000, BYTES_PER_S = 300000 };
     static const char *const codes[] = {"repl:3", "rs:5,3", "ldr:3,3"};
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {

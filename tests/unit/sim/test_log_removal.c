@@ -232,9 +232,8 @@ static enum log_removal remove_under_faults(struct world *world)
 }
 
 /* The seeds are fixed, so that each outcome is sure to occur. */
-static void a_removal_deletes_the_whole_log_and_no_other_key_or_says_that_it_did_not(void **state)
+static void a_removal_deletes_the_whole_log_and_no_other_key_or_says_that_it_did_not(void **)
 {
-    (void)state;
     unsigned counts[LOG_PARTLY_REMOVED + 1] = {0};
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         struct world *world = world_create(seed);
@@ -249,9 +248,8 @@ static void a_removal_deletes_the_whole_log_and_no_other_key_or_says_that_it_did
     assert_true(counts[LOG_REMOVED] > 0 && counts[LOG_PARTLY_REMOVED] > 0);
 }
 
-static void a_key_that_is_no_log_stays(void **state)
+static void a_key_that_is_no_log_stays(void **)
 {
-    (void)state;
     struct world *world = world_create(1);
     assert_int_equal(log_remove(&world->remover, PLAIN_KEY), LOG_UNTOUCHED);
     check_keys(world, LOG_UNTOUCHED);

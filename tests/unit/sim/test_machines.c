@@ -20,18 +20,16 @@ static void assert_rebuilds(enum hardware_fault fault)
     assert_true(*count > 0 && report.machines.healed && report.audits.machine_losses > 0);
 }
 
-static void the_cluster_heals_by_itself_after_each_fault_of_a_disk(void **state)
+static void the_cluster_heals_by_itself_after_each_fault_of_a_disk(void **)
 {
-    (void)state;
     assert_rebuilds(HARDWARE_HUNG);
     assert_rebuilds(HARDWARE_DEAD);
     assert_rebuilds(HARDWARE_EMPTIED);
     assert_rebuilds(HARDWARE_DELETED);
 }
 
-static void a_seed_gives_the_same_run_although_monitors_wait_at_once(void **state)
+static void a_seed_gives_the_same_run_although_monitors_wait_at_once(void **)
 {
-    (void)state;
     const struct sim_options options = plant_machine_options(0);
     struct sim_report reports[2];
     sim_run(&options, &reports[0]);
@@ -56,9 +54,8 @@ static const uint8_t *members_of(const struct sim *sim)
     return sim->configs[sequence_base(sim->sequence)]->hosts;
 }
 
-static void the_loss_of_the_last_copy_is_noticed(void **state)
+static void the_loss_of_the_last_copy_is_noticed(void **)
 {
-    (void)state;
     static struct calm calm;
     start_with_map(&calm);
     for (unsigned i = 0; i < 3; i++) {
@@ -70,9 +67,8 @@ static void the_loss_of_the_last_copy_is_noticed(void **state)
     sim_destroy(calm.sim);
 }
 
-static void a_host_is_removed_although_the_quorum_needs_a_very_slow_disk(void **state)
+static void a_host_is_removed_although_the_quorum_needs_a_very_slow_disk(void **)
 {
-    (void)state;
     static struct calm calm;
     start_with_map(&calm);
     const uint32_t dead = members_of(calm.sim)[0];

@@ -324,18 +324,16 @@ static bool perform(const struct schedule *schedule, bool is_planted)
                       : !report->broken[0];
 }
 
-static void each_schedule_fails_only_with_its_planted_bug(void **state)
+static void each_schedule_fails_only_with_its_planted_bug(void **)
 {
-    (void)state;
     unsigned wrong_count = 0;
     for (const struct schedule *schedule = schedules; schedule < schedules + SCHEDULE_COUNT; schedule++)
         wrong_count += !perform(schedule, false) + !perform(schedule, true);
     assert_int_equal(wrong_count, 0);
 }
 
-static void every_planted_bug_of_the_map_has_a_schedule(void **state)
+static void every_planted_bug_of_the_map_has_a_schedule(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++) {
         bool has_schedule = false;
         for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
@@ -346,9 +344,8 @@ static void every_planted_bug_of_the_map_has_a_schedule(void **state)
 
 /* ---------------------------------------------------------------- without a planted bug */
 
-static void p4_fails_if_the_hosts_leave_work_undone(void **state)
+static void p4_fails_if_the_hosts_leave_work_undone(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3"});
     run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
@@ -358,9 +355,8 @@ static void p4_fails_if_the_hosts_leave_work_undone(void **state)
     sim_destroy(play.sim);
 }
 
-static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void **state)
+static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "rs:5,3", .shard_count = 2});
     run(&play, founding);
@@ -376,9 +372,8 @@ static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void *
     calm_fini(&play.calm);
 }
 
-static void a_transfer_waits_some_time_for_a_member_to_restart(void **state)
+static void a_transfer_waits_some_time_for_a_member_to_restart(void **)
 {
-    (void)state;
     for (unsigned does_restart = 0; does_restart <= 1; does_restart++) {
         struct play play;
         open_play(&play, (struct calm_options){.code = "rs:5,3", .spare_count = 1});
@@ -400,9 +395,8 @@ static void a_transfer_waits_some_time_for_a_member_to_restart(void **state)
     }
 }
 
-static void a_transfer_without_a_quorum_holds_up_no_other(void **state)
+static void a_transfer_without_a_quorum_holds_up_no_other(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 60 };
     struct play play;
     open_play(&play,
@@ -427,9 +421,8 @@ static void a_transfer_without_a_quorum_holds_up_no_other(void **state)
     calm_fini(&play.calm);
 }
 
-static void a_key_for_one_pool_reaches_only_that_pool(void **state)
+static void a_key_for_one_pool_reaches_only_that_pool(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .has_roles = true});
     assert_null(
@@ -461,9 +454,8 @@ static void restore_and_recover(struct play *play)
     calm_fini(&play->calm);
 }
 
-static void a_restore_does_not_go_back_to_a_founding_that_has_lost(void **state)
+static void a_restore_does_not_go_back_to_a_founding_that_has_lost(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
     hold(&play, 0, (struct rule){BOB, MESSAGE_PREPARE, ALL_HOSTS, REQUESTS});
@@ -486,9 +478,8 @@ static void a_restore_does_not_go_back_to_a_founding_that_has_lost(void **state)
     restore_and_recover(&play);
 }
 
-static void a_rescue_finds_a_map_of_which_no_host_has_a_copy(void **state)
+static void a_rescue_finds_a_map_of_which_no_host_has_a_copy(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
     run(&play, creation("a", 3));
@@ -512,9 +503,8 @@ static bool status_advises_rescue(struct sim *sim)
     return is_advised;
 }
 
-static void a_rescue_is_complete_although_the_rebalancer_has_shards_to_move(void **state)
+static void a_rescue_is_complete_although_the_rebalancer_has_shards_to_move(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .spare_count = 1, .has_fences = true});
     run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
@@ -526,9 +516,8 @@ static void a_rescue_is_complete_although_the_rebalancer_has_shards_to_move(void
     calm_fini(&play.calm);
 }
 
-static void status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue(void **state)
+static void status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
     run(&play, founding);
@@ -544,9 +533,8 @@ static void status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue(voi
     calm_fini(&play.calm);
 }
 
-static void an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed(void **state)
+static void an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .spare_count = 2, .has_fences = true});
     run(&play, fourth_host);
@@ -582,9 +570,8 @@ static void assert_map(struct play *play, unsigned copy_count, enum health healt
     view_drop(&status.view);
 }
 
-static void a_map_from_an_outage_is_degraded_until_it_has_grown(void **state)
+static void a_map_from_an_outage_is_degraded_until_it_has_grown(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:5", .quota_bytes = 1 << 30});
     calm_crash_host(&play.calm, 3);
@@ -606,9 +593,8 @@ static void a_map_from_an_outage_is_degraded_until_it_has_grown(void **state)
     calm_fini(&play.calm);
 }
 
-static void the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage(void **state)
+static void the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage(void **)
 {
-    (void)state;
     for (unsigned removes = 0; removes <= 1; removes++) {
         struct play play;
         open_play(&play, (struct calm_options){.code = removes ? "repl:6" : "rs:7,3", .quota_bytes = 1 << 30});
@@ -625,9 +611,8 @@ static void the_map_grows_after_a_stronger_code_or_a_removal_in_an_outage(void *
     }
 }
 
-static void the_map_shrinks_after_its_pools(void **state)
+static void the_map_shrinks_after_its_pools(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:7", .quota_bytes = 1 << 30});
     assert_int_equal(calm_do(&play.calm, CLIENT, CLIENT_PUT, 0, 24000)->error, AREG_OK);
@@ -644,9 +629,8 @@ static void the_map_shrinks_after_its_pools(void **state)
     calm_fini(&play.calm);
 }
 
-static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **state)
+static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **)
 {
-    (void)state;
     struct play play;
     open_play(&play, (struct calm_options){.code = "repl:3", .host_count = 5, .quota_bytes = 1 << 30});
     for (uint32_t i = 2; i < 5; i++)
@@ -658,9 +642,8 @@ static void the_map_tolerates_the_loss_of_a_rack_if_a_pool_does(void **state)
     calm_fini(&play.calm);
 }
 
-static void the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later(void **state)
+static void the_map_avoids_a_rack_that_is_down_and_spreads_to_it_later(void **)
 {
-    (void)state;
     for (unsigned count = 6; count <= 9; count += 3) {
         struct play play;
         open_play(&play, (struct calm_options){.code = "repl:3", .host_count = count, .quota_bytes = 1 << 30});

@@ -39,9 +39,8 @@ static bool strikes(enum fault fault, uint64_t seed, uint32_t op_count)
     return report.fault_counts[fault] > 0;
 }
 
-static void each_class_alone_strikes_and_breaks_nothing(void **state)
+static void each_class_alone_strikes_and_breaks_nothing(void **)
 {
-    (void)state;
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         unsigned struck_count = 0;
         for (uint64_t seed = 1; seed <= SEED_COUNT; seed++)
@@ -54,9 +53,8 @@ static void each_class_alone_strikes_and_breaks_nothing(void **state)
     }
 }
 
-static void without_faults_nothing_strikes_and_nothing_fails(void **state)
+static void without_faults_nothing_strikes_and_nothing_fails(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         const struct sim_options options = {.seed = seed, .has_faults = true, .op_count = 400};
         const struct sim_report report = run(&options);
@@ -67,9 +65,8 @@ static void without_faults_nothing_strikes_and_nothing_fails(void **state)
 }
 
 /* The code needs all hosts, so there must be no bit rot and no lost disk. */
-static void a_code_that_tolerates_nothing_survives_all_that_ends(void **state)
+static void a_code_that_tolerates_nothing_survives_all_that_ends(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         struct random_source random = {seed};
         struct sim_options options = {.seed = seed,
@@ -85,9 +82,8 @@ static void a_code_that_tolerates_nothing_survives_all_that_ends(void **state)
     }
 }
 
-static void rot_strikes_as_many_hosts_as_may_be_down(void **state)
+static void rot_strikes_as_many_hosts_as_may_be_down(void **)
 {
-    (void)state;
     unsigned most_count = 0;
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         struct calm calm;
@@ -106,9 +102,8 @@ static void rot_strikes_as_many_hosts_as_may_be_down(void **state)
     assert_int_equal(most_count, 2);
 }
 
-static void all_classes_strike_when_all_are_enabled(void **state)
+static void all_classes_strike_when_all_are_enabled(void **)
 {
-    (void)state;
     uint32_t seen = 0;
     for (uint64_t seed = 4; seed <= 20 && seen != FAULTS_ALL; seed++) {
         struct sim_options options = {.seed = seed, .has_faults = true, .faults = FAULTS_ALL, .op_count = 5000};
@@ -138,9 +133,8 @@ static char *logs_under(uint32_t faults)
     return text;
 }
 
-static void links_of_as_many_hosts_as_there_can_be_are_cut(void **state)
+static void links_of_as_many_hosts_as_there_can_be_are_cut(void **)
 {
-    (void)state;
     struct sim_options options = {
         .host_count = 64, .has_faults = true, .faults = UINT32_C(1) << FAULT_PARTITION, .op_count = 1000};
     assert_int_equal(code_parse("rs:5,3", &options.code), AREG_OK);
@@ -148,9 +142,8 @@ static void links_of_as_many_hosts_as_there_can_be_are_cut(void **state)
         run(&options);
 }
 
-static void faults_show_in_what_happens(void **state)
+static void faults_show_in_what_happens(void **)
 {
-    (void)state;
     static const struct {
         enum fault fault;
         const char *words[2]; /* appear in the log only with this fault */
@@ -176,9 +169,8 @@ static void faults_show_in_what_happens(void **state)
     free(without);
 }
 
-static void rot_is_met_by_readers(void **state)
+static void rot_is_met_by_readers(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3"});
     const struct tag tag = calm_do(&calm, 0, CLIENT_PUT, 0, 3000)->tag;
@@ -196,9 +188,8 @@ static void rot_is_met_by_readers(void **state)
     calm_fini(&calm);
 }
 
-static void full_disks_refuse_what_is_written_until_all_heals(void **state)
+static void full_disks_refuse_what_is_written_until_all_heals(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3"});
     calm_do(&calm, 0, CLIENT_PUT, 0, 100);
@@ -212,9 +203,8 @@ static void full_disks_refuse_what_is_written_until_all_heals(void **state)
     calm_fini(&calm);
 }
 
-static void a_flipped_bit_is_a_lost_packet(void **state)
+static void a_flipped_bit_is_a_lost_packet(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3"});
     calm.sim->weather.corrupt_permyriad = 10000;
@@ -229,9 +219,8 @@ static void a_flipped_bit_is_a_lost_packet(void **state)
 
 /* ---------------------------------------------------------------- healing */
 
-static void what_a_pause_or_a_slow_link_holds_up_goes_on_when_all_heals(void **state)
+static void what_a_pause_or_a_slow_link_holds_up_goes_on_when_all_heals(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct calm calm;
         calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .seed = i});
@@ -254,9 +243,8 @@ static void what_a_pause_or_a_slow_link_holds_up_goes_on_when_all_heals(void **s
     }
 }
 
-static void the_clock_of_a_paused_process_jumps_and_nothing_else_happens(void **state)
+static void the_clock_of_a_paused_process_jumps_and_nothing_else_happens(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .client_count = 3});
     struct sim *sim = calm.sim;

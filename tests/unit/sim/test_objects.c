@@ -16,9 +16,8 @@ static struct sim_options busy_options(enum sim_objects mix)
     return options;
 }
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix < SIM_OBJECTS_ANY; mix++) {
         const struct sim_options options = busy_options(mix);
         unsigned seeds_needed[PLANT_COUNT];
@@ -29,26 +28,23 @@ static void every_planted_bug_is_found(void **state)
     }
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     for (enum sim_objects mix = SIM_OBJECTS_STREAMS; mix < SIM_OBJECTS_ANY; mix++) {
         const struct sim_options options = busy_options(mix);
         plant_assert_none_found(&options, 1);
     }
 }
 
-static void holds_on_names_break_nothing(void **state)
+static void holds_on_names_break_nothing(void **)
 {
-    (void)state;
     struct sim_options options = busy_options(SIM_OBJECTS_ANY);
     options.has_early_holds = true;
     plant_assert_none_found(&options, 2);
 }
 
-static void a_run_commits_reads_lists_and_collects_and_can_be_repeated(void **state)
+static void a_run_commits_reads_lists_and_collects_and_can_be_repeated(void **)
 {
-    (void)state;
     struct sim_options options = busy_options(SIM_OBJECTS_ALL);
     struct sim_report first;
     struct sim_report second;

@@ -60,9 +60,8 @@ static void abandon(struct calm *calm, uint32_t missed_hosts)
 
 /* ---------------------------------------------------------------- order */
 
-static void writes_of_one_client_to_one_key_take_effect_in_order(void **state)
+static void writes_of_one_client_to_one_key_take_effect_in_order(void **)
 {
-    (void)state;
     enum { WRITE_COUNT = 20 };
     struct calm calm;
     begin(&calm, "rs:5,3", 2);
@@ -77,9 +76,8 @@ static void writes_of_one_client_to_one_key_take_effect_in_order(void **state)
     calm_fini(&calm);
 }
 
-static void writes_to_different_keys_do_not_wait_for_each_other(void **state)
+static void writes_to_different_keys_do_not_wait_for_each_other(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 2);
     uint32_t ops[KEY_COUNT];
@@ -120,17 +118,15 @@ static void check_next_write(bool at_put, bool cancels)
     calm_fini(&calm);
 }
 
-static void the_next_write_goes_on_when_the_first_ends_in_any_way(void **state)
+static void the_next_write_goes_on_when_the_first_ends_in_any_way(void **)
 {
-    (void)state;
     for (unsigned at_put = 0; at_put <= 1; at_put++)
         for (unsigned cancels = 0; cancels <= 1; cancels++)
             check_next_write(at_put, cancels);
 }
 
-static void a_queued_write_can_be_given_up_wherever_it_stands(void **state)
+static void a_queued_write_can_be_given_up_wherever_it_stands(void **)
 {
-    (void)state;
     enum { WRITE_COUNT = 5 };
     for (unsigned which = 1; which < WRITE_COUNT; which++) {
         struct calm calm;
@@ -154,9 +150,8 @@ static void a_queued_write_can_be_given_up_wherever_it_stands(void **state)
     }
 }
 
-static void a_write_behind_one_of_unknown_outcome_gets_a_larger_tag(void **state)
+static void a_write_behind_one_of_unknown_outcome_gets_a_larger_tag(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "repl:3", 0);
     /* An abandoned write at host 1 alone, which the first write will see and the second not. */
@@ -217,9 +212,8 @@ static void check_halt(const struct halt *halt, bool cancels)
     calm_fini(&calm);
 }
 
-static void a_detail_with_too_many_hosts_ends_after_a_whole_one(void **state)
+static void a_detail_with_too_many_hosts_ends_after_a_whole_one(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:12,8"});
     calm_hold_replies(&calm, MESSAGE_GET_TAG, UINT32_MAX);
@@ -230,9 +224,8 @@ static void a_detail_with_too_many_hosts_ends_after_a_whole_one(void **state)
     calm_fini(&calm);
 }
 
-static void every_state_has_its_deadline_and_its_cancellation(void **state)
+static void every_state_has_its_deadline_and_its_cancellation(void **)
 {
-    (void)state;
     static const struct halt halts[] = {
         {CLIENT_PUT, MESSAGE_GET_TAG, false, false},   {CLIENT_PUT, MESSAGE_PUT_DATA, false, true},
         {CLIENT_DEL, MESSAGE_GET_TAG, false, false},   {CLIENT_DEL, MESSAGE_PUT_DATA, false, true},
@@ -245,9 +238,8 @@ static void every_state_has_its_deadline_and_its_cancellation(void **state)
             check_halt(&halts[i], cancels);
 }
 
-static void a_write_cut_off_is_unknown_after_its_first_put_and_without_effect_before(void **state)
+static void a_write_cut_off_is_unknown_after_its_first_put_and_without_effect_before(void **)
 {
-    (void)state;
     for (unsigned reached_count = 0; reached_count < 4; reached_count++) {
         struct calm calm;
         begin(&calm, "rs:5,3", 2);
@@ -264,9 +256,8 @@ static void a_write_cut_off_is_unknown_after_its_first_put_and_without_effect_be
 
 /* ---------------------------------------------------------------- conditional writes, deletes, listings */
 
-static void a_conditional_write_succeeds_only_on_its_base(void **state)
+static void a_conditional_write_succeeds_only_on_its_base(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 2);
     const struct tag first = calm_do(&calm, SUBJECT, CLIENT_PUT, 0, 100)->tag;
@@ -292,9 +283,8 @@ static struct tag begin_below_abandoned(struct calm *calm)
     return tag;
 }
 
-static void an_abandoned_write_that_no_read_returns_does_not_refuse_conditional_writes(void **state)
+static void an_abandoned_write_that_no_read_returns_does_not_refuse_conditional_writes(void **)
 {
-    (void)state;
     struct calm calm;
     const struct tag first = begin_below_abandoned(&calm);
     const struct sim_op *get = calm_do(&calm, OTHER, CLIENT_GET, 0, 0);
@@ -306,9 +296,8 @@ static void an_abandoned_write_that_no_read_returns_does_not_refuse_conditional_
     calm_fini(&calm);
 }
 
-static void a_stale_conditional_write_names_the_tag_that_a_read_returns(void **state)
+static void a_stale_conditional_write_names_the_tag_that_a_read_returns(void **)
 {
-    (void)state;
     struct calm calm;
     const struct tag first = begin_below_abandoned(&calm);
     const struct sim_op *stale = calm_await(&calm, calm_begin_over(&calm, OTHER, 0, 100, TAG_ZERO));
@@ -317,9 +306,8 @@ static void a_stale_conditional_write_names_the_tag_that_a_read_returns(void **s
     calm_fini(&calm);
 }
 
-static void a_delete_leaves_nothing_to_find(void **state)
+static void a_delete_leaves_nothing_to_find(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 2);
     assert_int_equal(put(&calm, SUBJECT, 0, 100), AREG_OK);
@@ -334,9 +322,8 @@ static void a_delete_leaves_nothing_to_find(void **state)
     calm_fini(&calm);
 }
 
-static void a_stat_of_an_abandoned_delete_ends_soon(void **state)
+static void a_stat_of_an_abandoned_delete_ends_soon(void **)
 {
-    (void)state;
     for (unsigned deletes = 0; deletes <= 1; deletes++) {
         struct calm calm;
         begin(&calm, "rs:5,3", 1);
@@ -358,9 +345,8 @@ static const struct calm_end *list(struct calm *calm, const struct op_request *r
     return calm_end_of(calm, op_index);
 }
 
-static void a_listing_shows_every_key_that_was_written_and_not_deleted(void **state)
+static void a_listing_shows_every_key_that_was_written_and_not_deleted(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 0);
     /* A different host is down for each write, so the hosts' lists differ. */
@@ -391,9 +377,8 @@ static void a_listing_shows_every_key_that_was_written_and_not_deleted(void **st
 
 /* ---------------------------------------------------------------- known schedules */
 
-static void crashed_writers_on_different_hosts_never_block_a_reader(void **state)
+static void crashed_writers_on_different_hosts_never_block_a_reader(void **)
 {
-    (void)state;
     /* S3: a value at four of five, then two writers that crash after two hosts each; delta would keep two entries. */
     for (unsigned variant = 0; variant < 10; variant++) {
         struct calm calm;
@@ -410,9 +395,8 @@ static void crashed_writers_on_different_hosts_never_block_a_reader(void **state
     }
 }
 
-static void a_tag_of_a_write_that_timed_out_is_never_used_again(void **state)
+static void a_tag_of_a_write_that_timed_out_is_never_used_again(void **)
 {
-    (void)state;
     /* S7: the first write reaches only host 0. The second write does not see it, and could choose the same tag. */
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:6,4"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
@@ -433,9 +417,8 @@ static void a_tag_of_a_write_that_timed_out_is_never_used_again(void **state)
     }
 }
 
-static void a_put_that_comes_after_its_confirmation_is_swept_too(void **state)
+static void a_put_that_comes_after_its_confirmation_is_swept_too(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 4);
     calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 4);
@@ -452,9 +435,8 @@ static void a_put_that_comes_after_its_confirmation_is_swept_too(void **state)
 
 /* ---------------------------------------------------------------- what it costs */
 
-static void a_client_that_has_nothing_to_do_sleeps(void **state)
+static void a_client_that_has_nothing_to_do_sleeps(void **)
 {
-    (void)state;
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct calm calm;
         begin(&calm, calm_codes[i], 2);
@@ -474,9 +456,8 @@ static void a_client_that_has_nothing_to_do_sleeps(void **state)
     }
 }
 
-static void a_write_back_sends_to_those_that_lack_the_value_alone(void **state)
+static void a_write_back_sends_to_those_that_lack_the_value_alone(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 1);
     const struct client *client = calm.sim->clients[OTHER].engine;

@@ -21,20 +21,18 @@ static struct sim_options options_with_orders(void)
                                 .calls = SIM_CALLS_ON};
 }
 
-static void each_committed_order_has_its_jobs_once_and_a_failed_one_has_none(void **state)
+static void each_committed_order_has_its_jobs_once_and_a_failed_one_has_none(void **)
 {
-    (void)state;
     struct sim_options options = options_with_orders();
     options.seed |= 1;
     for (unsigned i = 0; i < 3; i++, options.seed += 2)
         plant_assert_none_found(&options, 1);
 }
 
-static void the_planted_bugs_are_found(void **state)
+static void the_planted_bugs_are_found(void **)
 {
-    (void)state;
-    static const unsigned seeds_needed[PLANT_COUNT] = {
-        [PLANT_PUSH_REPEATS_AFTER_MAYBE] = 10, [PLANT_PUSH_FREES_AFTER_MAYBE] = 10};
+    static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_PUSH_REPEATS_AFTER_MAYBE] = 10,
+                                                       [PLANT_PUSH_FREES_AFTER_MAYBE] = 10};
     struct sim_options options = options_with_orders();
     options.code = code_plain(3, 1);
     options.has_faults = true;
@@ -83,9 +81,8 @@ static unsigned count_successes_of_copies(uint64_t lead_ns)
     return success_count;
 }
 
-static void a_copy_of_a_request_gets_its_reply_although_its_jobs_have_filled_the_queue(void **state)
+static void a_copy_of_a_request_gets_its_reply_although_its_jobs_have_filled_the_queue(void **)
 {
-    (void)state;
     for (uint64_t lead_ns = 0; lead_ns < 2 * MS; lead_ns += 100 * US)
         assert_int_equal(count_successes_of_copies(lead_ns), 2);
 }

@@ -71,9 +71,8 @@ static void check_down(const char *code_text, uint32_t first)
     calm_fini(&calm);
 }
 
-static void operations_complete_while_a_tolerable_number_of_hosts_is_down(void **state)
+static void operations_complete_while_a_tolerable_number_of_hosts_is_down(void **)
 {
-    (void)state;
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct code code;
         assert_int_equal(code_parse(calm_codes[i], &code), AREG_OK);
@@ -82,15 +81,13 @@ static void operations_complete_while_a_tolerable_number_of_hosts_is_down(void *
     }
 }
 
-static void a_cluster_of_one_host_works_while_it_is_up(void **state)
+static void a_cluster_of_one_host_works_while_it_is_up(void **)
 {
-    (void)state;
     check_down("rs:1,1", 0);
 }
 
-static void a_host_that_goes_down_during_a_read_is_replaced_at_once(void **state)
+static void a_host_that_goes_down_during_a_read_is_replaced_at_once(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 1, 0);
     digest_written(&calm, WRITER, 3000);
@@ -111,9 +108,8 @@ static uint64_t read_ns(struct calm *calm)
     return op->end_ns - op->start_ns;
 }
 
-static void a_silent_host_delays_one_read_by_a_hedge_and_is_not_preferred_again(void **state)
+static void a_silent_host_delays_one_read_by_a_hedge_and_is_not_preferred_again(void **)
 {
-    (void)state;
     unsigned slow_count = 0;
     for (uint32_t silent = 0; silent < 5; silent++) {
         struct calm calm;
@@ -134,9 +130,8 @@ static void a_silent_host_delays_one_read_by_a_hedge_and_is_not_preferred_again(
     assert_int_equal(slow_count, 4); /* the size of the quorum that a read asks */
 }
 
-static void a_host_that_falls_silent_after_many_reads_delays_one_by_a_hedge_only(void **state)
+static void a_host_that_falls_silent_after_many_reads_delays_one_by_a_hedge_only(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 2, 0);
     digest_written(&calm, WRITER, 3000);
@@ -178,9 +173,8 @@ static void check_crashed_writer(const char *code_text, bool has_first, unsigned
     calm_fini(&calm);
 }
 
-static void a_writer_that_crashes_after_any_number_of_hosts_never_blocks_readers(void **state)
+static void a_writer_that_crashes_after_any_number_of_hosts_never_blocks_readers(void **)
 {
-    (void)state;
     for (unsigned i = 0; calm_codes[i]; i++) {
         struct code code;
         assert_int_equal(code_parse(calm_codes[i], &code), AREG_OK);
@@ -197,9 +191,8 @@ static void set_busy(struct calm *calm, bool is_busy)
     calm->sim->queue_max = is_busy ? 0 : 1024;
 }
 
-static void a_busy_host_is_asked_until_it_is_not(void **state)
+static void a_busy_host_is_asked_until_it_is_not(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:3,3", 0, 0); /* all are needed */
     set_busy(&calm, true);
@@ -223,9 +216,8 @@ static void rot(struct calm *calm, uint32_t host_index, struct tag tag)
                      AREG_OK);
 }
 
-static void what_is_damaged_is_told_with_its_hosts(void **state)
+static void what_is_damaged_is_told_with_its_hosts(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:3,2", 0, 0);
     const struct tag tag = calm_do(&calm, WRITER, CLIENT_PUT, 0, 4000)->tag;
@@ -243,9 +235,8 @@ static void what_is_damaged_is_told_with_its_hosts(void **state)
     sim_destroy(calm.sim);
 }
 
-static void full_hosts_refuse_writes_without_effect_and_serve_reads(void **state)
+static void full_hosts_refuse_writes_without_effect_and_serve_reads(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 2, 64 << 10);
     enum areg_error error = AREG_OK;
@@ -260,9 +251,8 @@ static void full_hosts_refuse_writes_without_effect_and_serve_reads(void **state
     calm_fini(&calm);
 }
 
-static void a_put_that_found_no_room_is_never_seen(void **state)
+static void a_put_that_found_no_room_is_never_seen(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", 0, 6600);
     assert_int_equal(outcome(&calm, READER, CLIENT_PUT, 0, 3000), AREG_OK);

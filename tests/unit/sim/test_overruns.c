@@ -91,9 +91,8 @@ static uint64_t expect_reads(struct calm *calm)
     return longest_ns;
 }
 
-static void distant_reads_end_whether_or_not_their_links_have_the_same_delay(void **state)
+static void distant_reads_end_whether_or_not_their_links_have_the_same_delay(void **)
 {
-    (void)state;
     const uint64_t firsts_ms[] = {20, 40, 200};
     const uint64_t steps_ms[] = {0, 10, 50};
     for (unsigned i = 0; i < 6; i++) {
@@ -111,9 +110,8 @@ static void distant_reads_end_whether_or_not_their_links_have_the_same_delay(voi
     }
 }
 
-static void they_end_with_a_limited_key_and_with_a_host_down(void **state)
+static void they_end_with_a_limited_key_and_with_a_host_down(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         struct calm calm;
         struct setting setting = distant(codes[i % 2]);
@@ -128,9 +126,8 @@ static void they_end_with_a_limited_key_and_with_a_host_down(void **state)
 }
 
 /* The reconfigurer is distant, too, so each step of the change takes a while. */
-static void they_end_in_each_step_of_a_change(void **state)
+static void they_end_in_each_step_of_a_change(void **)
 {
-    (void)state;
     const uint32_t hosts[] = {5, 1, 2, 3, 4};
     for (unsigned i = 0; i < 4; i++) {
         struct calm calm;
@@ -148,9 +145,8 @@ static void they_end_in_each_step_of_a_change(void **state)
 }
 
 /* The workers of two hosts are overrun like the reader. They must not pass the read on, or wait for each other. */
-static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **state)
+static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, distant("ec:3+2"));
     for (uint32_t i = 0; i < 10; i++)
@@ -162,9 +158,8 @@ static void they_end_if_the_nearest_hosts_are_distant_from_the_others(void **sta
 }
 
 /* All workers are overrun, too, so they would ask for holds. */
-static void no_worker_makes_the_writer_wait_for_a_key_without_holds(void **state)
+static void no_worker_makes_the_writer_wait_for_a_key_without_holds(void **)
 {
-    (void)state;
     struct calm calm;
     struct setting setting = distant("ec:3+2");
     setting.pool = SIM_POOL_DECIDED;
@@ -181,9 +176,8 @@ static void no_worker_makes_the_writer_wait_for_a_key_without_holds(void **state
     calm_fini(&calm);
 }
 
-static void a_read_goes_on_by_itself_if_no_worker_answers(void **state)
+static void a_read_goes_on_by_itself_if_no_worker_answers(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, distant("rs:5,3"));
     for (uint32_t i = 0; i < 25; i++)
@@ -197,9 +191,8 @@ static void a_read_goes_on_by_itself_if_no_worker_answers(void **state)
     calm_fini(&calm);
 }
 
-static void a_distant_conditional_write_learns_that_it_is_stale(void **state)
+static void a_distant_conditional_write_learns_that_it_is_stale(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, distant("rs:5,3"));
     const struct tag base = calm_do(&calm, WRITER, CLIENT_PUT, 0, VALUE_BYTES)->tag;
@@ -210,9 +203,8 @@ static void a_distant_conditional_write_learns_that_it_is_stale(void **state)
 }
 
 /* The key is deleted while the SETTLE is on its way. */
-static void a_worker_may_find_the_key_absent(void **state)
+static void a_worker_may_find_the_key_absent(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, distant("rs:5,3"));
     calm_hold(&calm, MESSAGE_SETTLE, UINT32_MAX);
@@ -240,9 +232,8 @@ static void operate_at_random(struct calm *calm, uint32_t client_index)
 }
 
 /* The simulator's own loads are too slow to overrun a reader. */
-static void they_are_atomic_beside_deletes_restarts_and_a_change(void **state)
+static void they_are_atomic_beside_deletes_restarts_and_a_change(void **)
 {
-    (void)state;
     const uint32_t hosts[] = {5, 1, 2, 3, 4};
     uint64_t count = 0;
     for (unsigned i = 0; i < 6; i++) {

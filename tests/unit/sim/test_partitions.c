@@ -88,9 +88,8 @@ static struct areg_txn *order_with_job(void)
 /* ---------------------------------------------------------------- deletes */
 
 /* The push stands still after each of its rounds, for the whole delete. */
-static void a_push_beside_a_delete_leaves_no_partition_without_a_root(void **state)
+static void a_push_beside_a_delete_leaves_no_partition_without_a_root(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2 * 12; i++) {
         struct calm calm;
         struct seen pushed;
@@ -113,9 +112,8 @@ static void a_push_beside_a_delete_leaves_no_partition_without_a_root(void **sta
 }
 
 /* A queue that is left must have its job. */
-static void a_slow_delete_removes_all_of_the_next_queue_or_nothing(void **state)
+static void a_slow_delete_removes_all_of_the_next_queue_or_nothing(void **)
 {
-    (void)state;
     const struct areg_call_request delete = {.kind = AREG_CALL_QUEUE_DELETE};
     for (unsigned round_count = 0; round_count < 14; round_count++) {
         struct calm calm;
@@ -137,9 +135,8 @@ static void a_slow_delete_removes_all_of_the_next_queue_or_nothing(void **state)
 }
 
 /* The next queue has the mark of a delete that was interrupted. */
-static void a_slow_delete_removes_a_later_root_only_after_its_partitions(void **state)
+static void a_slow_delete_removes_a_later_root_only_after_its_partitions(void **)
 {
-    (void)state;
     const struct areg_call_request delete = {.kind = AREG_CALL_QUEUE_DELETE};
     struct slice root = stored_root_encode((struct stored_root){.partition_count = 2, .is_deleting = true});
     const struct areg_call_request refill[] = {delete,
@@ -165,9 +162,8 @@ static void a_slow_delete_removes_a_later_root_only_after_its_partitions(void **
 
 /* ---------------------------------------------------------------- waiting */
 
-static void a_waiting_take_gets_a_new_job_within_64_ms(void **state)
+static void a_waiting_take_gets_a_new_job_within_64_ms(void **)
 {
-    (void)state;
     struct calm calm;
     struct seen taken;
     init(&calm, AREG_PARTITION_COUNT_MAX);
@@ -187,9 +183,8 @@ static void a_waiting_take_gets_a_new_job_within_64_ms(void **state)
 /* ---------------------------------------------------------------- outages */
 
 /* A client that stands still with a lock blocks its partition, like an outage, until the hosts undo its commit. */
-static void a_commit_passes_a_partition_that_does_not_answer(void **state)
+static void a_commit_passes_a_partition_that_does_not_answer(void **)
 {
-    (void)state;
     struct calm calm;
     struct seen stuck;
     struct areg_txn *blocker;
@@ -223,9 +218,8 @@ static void a_commit_passes_a_partition_that_does_not_answer(void **state)
 /* ---------------------------------------------------------------- random faults */
 
 /* Every third seed has partitions. Of these, every fifth has a long queue, and odd ones have orders. */
-static void partitions_keep_the_promises_of_queues_and_orders_under_faults(void **state)
+static void partitions_keep_the_promises_of_queues_and_orders_under_faults(void **)
 {
-    (void)state;
     struct sim_options options = {.pool = SIM_POOL_DECIDED, .calls = SIM_CALLS_ON};
     const uint64_t first_seed = search_seed() % (UINT64_MAX / 64) * 30;
     for (options.seed = first_seed; options.seed < first_seed + 30; options.seed += 15)

@@ -22,9 +22,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_NO_FLOOR] = 2,      [PLANT_DELTA_IS_HARD] = 3,     [PLANT_LOW_TAG] = 2,
     [PLANT_BASE_IGNORED] = 2,  [PLANT_UNSECURED] = 4,
 };
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0,
                          !plant_info(plant)->needs_reconfiguration && !plant_info(plant)->needs_decided &&
@@ -35,9 +34,8 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     unsigned most_needed = 0;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         most_needed = seeds_needed[plant] > most_needed ? seeds_needed[plant] : most_needed;
@@ -46,9 +44,8 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     plant_assert_none_found(&options, safety * most_needed);
 }
 
-static void planted_bugs_have_names(void **state)
+static void planted_bugs_have_names(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE; plant < PLANT_COUNT; plant++) {
         assert_non_null(plant_info(plant)->name);
         assert_non_null(plant_info(plant)->sentence);

@@ -27,9 +27,8 @@ static const struct finder {
 
 /* With AREG_TEST_SLOW, the seed chooses the cluster and all faults, as in a campaign. Two bugs are too rare for that.
  */
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     const bool is_slow = secure_getenv("AREG_TEST_SLOW");
     for (const struct finder *finder = finders; finder < finders + sizeof finders / sizeof finders[0]; finder++) {
         struct sim_options options = plant_machine_options(finder->hardware_faults);

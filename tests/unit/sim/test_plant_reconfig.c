@@ -18,9 +18,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_RESUME_NO_VOTE] = 25,  [PLANT_LISTED_OLDER] = 25,        [PLANT_FRAGMENT_FREED_EARLY] = 8,
 };
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0,
                          plant_info(plant)->needs_reconfiguration && !plant_info(plant)->scenario);
@@ -44,36 +43,31 @@ static void expect_found(enum plant plant, const char *code, unsigned seed_count
     assert_int_equal(plant_find_all(&options, needed), 0);
 }
 
-static void a_rescue_that_moves_an_older_value_is_found(void **state)
+static void a_rescue_that_moves_an_older_value_is_found(void **)
 {
-    (void)state;
     expect_found(PLANT_RESCUE_OLDER_VALUE, "rs:5,3", 50);
 }
 
 /* It needs more survivors than a majority. */
-static void a_rescue_that_reads_an_open_survivor_is_found(void **state)
+static void a_rescue_that_reads_an_open_survivor_is_found(void **)
 {
-    (void)state;
     expect_found(PLANT_RESCUE_OPEN_SURVIVOR, "rs:9,5", 15);
 }
 
-static void bugs_in_the_checks_of_a_rescue_are_found(void **state)
+static void bugs_in_the_checks_of_a_rescue_are_found(void **)
 {
-    (void)state;
     expect_found(PLANT_RESCUE_WITHOUT_CONSENT, "rs:5,3", 15);
     expect_found(PLANT_RESCUE_WITHOUT_RENEWAL, "rs:5,3", 8);
 }
 
-static void bugs_in_the_advice_of_status_are_found(void **state)
+static void bugs_in_the_advice_of_status_are_found(void **)
 {
-    (void)state;
     expect_found(PLANT_ADVICE_WITHOUT_FORCE, "rs:5,3", 4);
     expect_found(PLANT_ADVICE_IGNORES_RESTORE, "rs:5,3", 8);
 }
 
-static void bugs_in_the_checks_and_the_advice_are_also_found_with_a_map(void **state)
+static void bugs_in_the_checks_and_the_advice_are_also_found_with_a_map(void **)
 {
-    (void)state;
     static const unsigned needed[PLANT_COUNT] = {[PLANT_RESCUE_WITHOUT_CONSENT] = 12,
                                                  [PLANT_RESCUE_WITHOUT_RENEWAL] = 3,
                                                  [PLANT_ADVICE_WITHOUT_FORCE] = 3,
@@ -89,9 +83,8 @@ static void bugs_in_the_checks_and_the_advice_are_also_found_with_a_map(void **s
     assert_int_equal(plant_find_all(&options, needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     enum { SEED_COUNT = 20 };
     const struct sim_options options = {.seed = search_seed(), .reconfigurer_count = 3, .op_count = 400};
     plant_assert_none_found(&options, SEED_COUNT);

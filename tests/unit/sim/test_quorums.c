@@ -55,16 +55,14 @@ static void expect_broken(void (*start)(struct calm *), enum quorum wrong, const
     assert_string_equal(calm.report.broken, check_name);
 }
 
-static void a_deciding_quorum_that_is_too_small_breaks_I9(void **state)
+static void a_deciding_quorum_that_is_too_small_breaks_I9(void **)
 {
-    (void)state;
     expect_broken(change_on_one_member, QUORUM_COUNT, "");
     expect_broken(change_on_one_member, QUORUM_DECIDE, "I9");
 }
 
-static void a_write_quorum_that_is_too_small_breaks_I11(void **state)
+static void a_write_quorum_that_is_too_small_breaks_I11(void **)
 {
-    (void)state;
     expect_broken(write_on_one_member, QUORUM_COUNT, "");
     expect_broken(write_on_one_member, QUORUM_WRITE, "I11");
 }

@@ -79,9 +79,8 @@ static void use_keys(enum client_op_kind kind)
         assert_int_equal(calm_do(&calm, 0, kind, record->key_first + i, 3000)->error, AREG_OK);
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     const struct pool pool = {.name = "wide", .code = code_plain(7, 1), .delta = 1, .shard_count = KEY_COUNT};
     calm_init(&calm, &(struct calm_options){.code = "repl:7",
                                             .host_count = HOST_COUNT,
@@ -100,9 +99,8 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     use_keys(CLIENT_GET);
     calm_fini(&calm);
     return 0;
@@ -118,9 +116,8 @@ static void assert_removal_after_the_whole_time(void)
     assert_int_equal(calm.sim->maps.latest->host_count, HOST_COUNT - 1);
 }
 
-static void a_host_is_removed_only_after_it_was_down_for_the_whole_time(void **state)
+static void a_host_is_removed_only_after_it_was_down_for_the_whole_time(void **)
 {
-    (void)state;
     calm_crash_host(&calm, VICTIM);
     assert_false(edits_within(AFTER_S - ROUND_S));
     calm_start_host(&calm, VICTIM);
@@ -141,17 +138,15 @@ static void assert_removal_of_a_running_host(void)
     editors_await_hosts(calm.sim);
 }
 
-static void a_host_that_hangs_in_a_commit_is_removed(void **state)
+static void a_host_that_hangs_in_a_commit_is_removed(void **)
 {
-    (void)state;
     calm.sim->hosts[VICTIM].disk_min_ns = calm.sim->hosts[VICTIM].disk_max_ns = 3600 * SECOND;
     use_keys(CLIENT_PUT);
     assert_removal_of_a_running_host();
 }
 
-static void a_fenced_host_is_removed(void **state)
+static void a_fenced_host_is_removed(void **)
 {
-    (void)state;
     calm_crash_host(&calm, VICTIM);
     heartbeats_copy_disk(calm.sim, VICTIM);
     calm_start_host(&calm, VICTIM);
@@ -162,9 +157,8 @@ static void a_fenced_host_is_removed(void **state)
     assert_removal_of_a_running_host();
 }
 
-static void a_host_without_its_files_is_removed(void **state)
+static void a_host_without_its_files_is_removed(void **)
 {
-    (void)state;
     has_lost_files = true;
     assert_removal_of_a_running_host();
 }
@@ -177,9 +171,8 @@ static void swap_disk(uint32_t host_index)
     host_renew(calm.sim, host_index);
 }
 
-static void an_empty_host_is_rebuilt_in_place_once_all_other_members_serve(void **state)
+static void an_empty_host_is_rebuilt_in_place_once_all_other_members_serve(void **)
 {
-    (void)state;
     swap_disk(VICTIM);
     calm_crash_host(&calm, 0);
     assert_false(edits_within(AFTER_S - ROUND_S));
@@ -215,9 +208,8 @@ static void assert_awaited(enum awaited_state state)
     assert_int_not_equal(alert_ns, 0);
 }
 
-static void a_removed_host_is_added_again_on_a_new_disk_but_not_with_its_old_one(void **state)
+static void a_removed_host_is_added_again_on_a_new_disk_but_not_with_its_old_one(void **)
 {
-    (void)state;
     const struct map_host before = calm.sim->maps.latest->hosts[VICTIM];
     calm_crash_host(&calm, VICTIM);
     assert_removal_after_the_whole_time();
@@ -244,17 +236,15 @@ static void assert_no_return(void)
     assert_false(edits_within(2 * AFTER_S));
 }
 
-static void a_host_that_an_admin_has_removed_stays_out(void **state)
+static void a_host_that_an_admin_has_removed_stays_out(void **)
 {
-    (void)state;
     remove_by_command();
     assert_no_return();
     assert_int_equal(awaited.count, 0);
 }
 
-static void an_admin_gives_up_a_host_that_was_removed_automatically(void **state)
+static void an_admin_gives_up_a_host_that_was_removed_automatically(void **)
 {
-    (void)state;
     calm_crash_host(&calm, VICTIM);
     assert_removal_after_the_whole_time();
     remove_by_command();
@@ -263,9 +253,8 @@ static void an_admin_gives_up_a_host_that_was_removed_automatically(void **state
 }
 
 /* Like release 0.3.0, the simulator's editors leave the settings alone. */
-static void a_host_stays_out_that_was_added_and_removed_again_without_its_record(void **state)
+static void a_host_stays_out_that_was_added_and_removed_again_without_its_record(void **)
 {
-    (void)state;
     calm_crash_host(&calm, VICTIM);
     assert_removal_after_the_whole_time();
     swap_disk(VICTIM);
@@ -281,9 +270,8 @@ static void a_host_stays_out_that_was_added_and_removed_again_without_its_record
 }
 
 /* It is up in every round. */
-static void a_host_that_keeps_restarting_is_removed(void **state)
+static void a_host_that_keeps_restarting_is_removed(void **)
 {
-    (void)state;
     const uint64_t begun_ns = calm.sim->now_ns;
     for (bool is_removed = false; !is_removed; is_removed = edits_within(2 * ROUND_S)) {
         assert_true(calm.sim->now_ns < begun_ns + 2 * SECOND * AFTER_S);
@@ -296,17 +284,15 @@ static void a_host_that_keeps_restarting_is_removed(void **state)
     editors_await_hosts(calm.sim);
 }
 
-static void several_empty_hosts_wait_for_the_admin(void **state)
+static void several_empty_hosts_wait_for_the_admin(void **)
 {
-    (void)state;
     swap_disk(VICTIM - 1);
     swap_disk(VICTIM);
     assert_false(edits_within(2 * AFTER_S));
 }
 
-static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **state)
+static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **)
 {
-    (void)state;
     for (uint32_t i = VICTIM - 2; i <= VICTIM; i++)
         calm_crash_host(&calm, i);
     assert_false(edits_within(2 * AFTER_S));
@@ -315,9 +301,8 @@ static void nothing_moves_in_an_outage_and_then_the_time_begins_anew(void **stat
     assert_removal_after_the_whole_time();
 }
 
-static void nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts(void **state)
+static void nothing_moves_if_it_is_off_or_a_pool_would_have_too_few_hosts(void **)
 {
-    (void)state;
     calm_crash_host(&calm, VICTIM - 1);
     calm_crash_host(&calm, VICTIM);
     assert_false(edits_within(AFTER_S + 4 * ROUND_S));

@@ -32,9 +32,8 @@ static void add(struct sim_reconfigurations *sum, const struct sim_reconfigurati
     sum->bytes_moved += more->bytes_moved;
 }
 
-static void configurations_change_and_others_take_over_from_the_dead(void **state)
+static void configurations_change_and_others_take_over_from_the_dead(void **)
 {
-    (void)state;
     struct sim_reconfigurations sum = {0};
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         const struct sim_report report = run(seed, RECONFIG | UINT32_C(1) << FAULT_CLIENT);
@@ -46,9 +45,8 @@ static void configurations_change_and_others_take_over_from_the_dead(void **stat
     assert_true(sum.ok > 0 && sum.stale > 0 && sum.unknown > 0 && sum.taken_over > 0);
 }
 
-static void without_the_class_nobody_changes_anything(void **state)
+static void without_the_class_nobody_changes_anything(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         const struct sim_report report = run(seed, FAULTS_ALL & ~RECONFIG);
         assert_int_equal(report.drawn.reconfigurer_count + report.drawn.spare_count, 0);
@@ -56,9 +54,8 @@ static void without_the_class_nobody_changes_anything(void **state)
     }
 }
 
-static void the_same_seed_gives_the_same_changes(void **state)
+static void the_same_seed_gives_the_same_changes(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
         const struct sim_report a = run(seed, FAULTS_ALL);
         const struct sim_report b = run(seed, FAULTS_ALL);
@@ -68,9 +65,8 @@ static void the_same_seed_gives_the_same_changes(void **state)
 }
 
 /* Over time a majority of the disks may be lost, if each host is replaced in time. */
-static void hosts_lose_their_disks_one_after_the_other(void **state)
+static void hosts_lose_their_disks_one_after_the_other(void **)
 {
-    (void)state;
     uint64_t most_count = 0;
     for (uint64_t seed = 1; seed <= 2 * SEED_COUNT || (most_count <= 3 && seed <= 100); seed++) {
         const struct sim_report report = run(seed, RECONFIG | UINT32_C(1) << FAULT_LOST);

@@ -104,9 +104,8 @@ static void rot_all(uint32_t host_index, struct voters position)
 
 /* ---------------------------------------------------------------- changes */
 
-static void a_member_that_stays_keeps_its_handoffs_without_room_for_a_copy(void **state)
+static void a_member_that_stays_keeps_its_handoffs_without_room_for_a_copy(void **)
 {
-    (void)state;
     for (unsigned kind = 0; kind < POOL_KIND_COUNT; kind++) {
         const size_t value_bytes = kind == 2 ? INLINE_BYTES : SHARED_BYTES;
         begin("ec:2+1", 3, kind, KEY_COUNT);
@@ -127,9 +126,8 @@ static void a_member_that_stays_keeps_its_handoffs_without_room_for_a_copy(void 
 }
 
 /* Of the four other members, three have each handoff. The worker would choose others. */
-static void a_member_keeps_its_handoffs_also_if_the_worker_sends_none(void **state)
+static void a_member_keeps_its_handoffs_also_if_the_worker_sends_none(void **)
 {
-    (void)state;
     begin("ec:3+2", 5, 0, 3 * KEY_COUNT);
     set_quota(0, FULL_BYTES);
     calm_crash_host(&calm, 4);
@@ -141,9 +139,8 @@ static void a_member_keeps_its_handoffs_also_if_the_worker_sends_none(void **sta
 }
 
 /* Three of four members have each handoff. The new member takes those of the one that it replaces. */
-static void a_change_gives_the_members_that_stay_no_other_handoffs_than_they_had(void **state)
+static void a_change_gives_the_members_that_stay_no_other_handoffs_than_they_had(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2 * POOL_KIND_COUNT; i++) {
         uint64_t before[5];
         begin("ec:3+2", 5, i % POOL_KIND_COUNT, 3 * KEY_COUNT);
@@ -158,9 +155,8 @@ static void a_change_gives_the_members_that_stay_no_other_handoffs_than_they_had
     }
 }
 
-static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(void **state)
+static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(void **)
 {
-    (void)state;
     static const char *const codes[] = {"ec:3+2", "rs:5,3", "repl:5"};
     for (unsigned i = 0; i < 3 * POOL_KIND_COUNT; i++) {
         begin(codes[i / POOL_KIND_COUNT], 5, i % POOL_KIND_COUNT, KEY_COUNT);
@@ -175,9 +171,8 @@ static void a_change_brings_a_full_member_none_of_the_values_that_it_has_missed(
     }
 }
 
-static void a_change_leaves_a_full_member_no_promises_for_the_values_that_it_has_missed(void **state)
+static void a_change_leaves_a_full_member_no_promises_for_the_values_that_it_has_missed(void **)
 {
-    (void)state;
     static const char *const codes[] = {"ec:3+2", "rs:5,3", "repl:5"};
     for (unsigned i = 0; i < 6; i++) {
         begin(codes[i / 2], 5, 1 + i % 2, 3 * KEY_COUNT);
@@ -190,9 +185,8 @@ static void a_change_leaves_a_full_member_no_promises_for_the_values_that_it_has
 }
 
 /* A tombstone needs no room, and no quorum is left without the full member. */
-static void a_full_member_still_promises_if_the_move_needs_it(void **state)
+static void a_full_member_still_promises_if_the_move_needs_it(void **)
 {
-    (void)state;
     begin("repl:3", 3, 1, 1);
     put_all(INLINE_BYTES);
     assert_int_equal(calm_do(&calm, 0, CLIENT_DEL, 0, 0)->error, AREG_OK);
@@ -207,9 +201,8 @@ static bool holds_moves(const struct transit *transit, void *holds_listings)
     return transit->kind == MESSAGE_ADOPT || (*(bool *)holds_listings && transit->kind == MESSAGE_LIST_KEYS);
 }
 
-static void a_member_that_starts_during_a_change_is_checked_however_late_the_others_answer(void **state)
+static void a_member_that_starts_during_a_change_is_checked_however_late_the_others_answer(void **)
 {
-    (void)state;
     bool holds_listings = true;
     begin("repl:3", 3, 0, 1);
     put_all(SHARED_BYTES);
@@ -250,9 +243,8 @@ static void assert_hollow_for(uint64_t ns)
         assert_true(lacks_of(1).hollow.bits == 1 || lacks_of(1).is_unchecked);
 }
 
-static void hollow_handoffs_are_reported_without_a_gap_and_filled_when_there_is_room(void **state)
+static void hollow_handoffs_are_reported_without_a_gap_and_filled_when_there_is_room(void **)
 {
-    (void)state;
     for (unsigned kind = 0; kind < POOL_KIND_COUNT; kind++) {
         make_hollow(kind);
         assert_hollow_for(40 * SECOND);
@@ -274,9 +266,8 @@ static void hollow_handoffs_are_reported_without_a_gap_and_filled_when_there_is_
     }
 }
 
-static void hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has_caught_up(void **state)
+static void hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has_caught_up(void **)
 {
-    (void)state;
     make_hollow(0);
     assert_hollow_for(5 * SECOND);
     for (uint32_t i = 2; i <= 3; i++)
@@ -291,9 +282,8 @@ static void hollow_handoffs_count_without_a_quorum_and_end_when_their_member_has
     calm_fini(&calm);
 }
 
-static void hollow_handoffs_take_no_space_in_the_usage_of_their_pool(void **state)
+static void hollow_handoffs_take_no_space_in_the_usage_of_their_pool(void **)
 {
-    (void)state;
     make_hollow(0);
     assert_hollow_for(5 * SECOND);
     assert_int_equal(status_of(1).usage.pools[0].fragment_bytes, KEY_COUNT * SHARED_BYTES / 2);
@@ -303,9 +293,8 @@ static void hollow_handoffs_take_no_space_in_the_usage_of_their_pool(void **stat
 
 /* ---------------------------------------------------------------- rot */
 
-static void a_host_whose_queue_has_dropped_a_mark_is_unchecked_until_a_survey(void **state)
+static void a_host_whose_queue_has_dropped_a_mark_is_unchecked_until_a_survey(void **)
 {
-    (void)state;
     begin("rs:5,3", 5, 0, 1);
     struct suspects *suspects = replica_suspects(calm.sim->hosts[0].replica);
     for (unsigned i = 0; i <= SUSPECT_COUNT_MAX; i++)
@@ -318,9 +307,8 @@ static void a_host_whose_queue_has_dropped_a_mark_is_unchecked_until_a_survey(vo
     calm_fini(&calm);
 }
 
-static void rot_that_an_adoption_finds_is_counted(void **state)
+static void rot_that_an_adoption_finds_is_counted(void **)
 {
-    (void)state;
     bool is_counted = false;
     begin("rs:5,3", 5, 0, 1);
     put_all(INLINE_BYTES);
@@ -332,9 +320,8 @@ static void rot_that_an_adoption_finds_is_counted(void **state)
     calm_fini(&calm);
 }
 
-static void a_scrub_rebuilds_rotten_handoffs_also_on_a_full_host(void **state)
+static void a_scrub_rebuilds_rotten_handoffs_also_on_a_full_host(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2 * POOL_KIND_COUNT; i++) {
         begin("ec:2+1", 3, i / 2, KEY_COUNT);
         set_quota(0, FULL_BYTES);
@@ -351,9 +338,8 @@ static void a_scrub_rebuilds_rotten_handoffs_also_on_a_full_host(void **state)
     }
 }
 
-static void a_read_reports_a_rotten_handoff_and_its_bytes_stay_in_case_the_disk_recovers(void **state)
+static void a_read_reports_a_rotten_handoff_and_its_bytes_stay_in_case_the_disk_recovers(void **)
 {
-    (void)state;
     begin("ec:2+1", 3, 0, 1);
     set_quota(0, FULL_BYTES);
     put_all(SHARED_BYTES);
@@ -369,9 +355,8 @@ static void a_read_reports_a_rotten_handoff_and_its_bytes_stay_in_case_the_disk_
     calm_fini(&calm);
 }
 
-static void rot_that_a_read_finds_in_a_shared_fragment_is_repaired_in_the_successor_too(void **state)
+static void rot_that_a_read_finds_in_a_shared_fragment_is_repaired_in_the_successor_too(void **)
 {
-    (void)state;
     static struct stored_register found;
     begin("rs:5,3", 5, 0, 1);
     put_all(SHARED_BYTES);
@@ -394,9 +379,8 @@ static void rot_that_a_read_finds_in_a_shared_fragment_is_repaired_in_the_succes
     calm_fini(&calm);
 }
 
-static void rot_in_a_write_that_a_read_may_still_complete_is_repaired(void **state)
+static void rot_in_a_write_that_a_read_may_still_complete_is_repaired(void **)
 {
-    (void)state;
     begin("ec:3+2", 5, 0, 1);
     put_all(SHARED_BYTES);
     calm_abandon_put(&calm, 0, 0, SHARED_BYTES, 4);

@@ -95,9 +95,8 @@ static void ask_scrub(struct calm *calm, uint32_t host_index)
     process_drain(calm->sim, agent_of_host(calm->sim, host_index));
 }
 
-static void a_returning_host_catches_up_with_writes_and_deletes_at_once(void **state)
+static void a_returning_host_catches_up_with_writes_and_deletes_at_once(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT + 2; i++) {
         struct calm calm;
         begin(&calm, codes[i % CODE_COUNT], i < CODE_COUNT ? SIM_POOL_PLAIN : SIM_POOL_DECIDED, 5);
@@ -116,9 +115,8 @@ static void a_returning_host_catches_up_with_writes_and_deletes_at_once(void **s
     }
 }
 
-static void a_survey_counts_all_that_is_missing_before_it_repairs_more_than_one_page(void **state)
+static void a_survey_counts_all_that_is_missing_before_it_repairs_more_than_one_page(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "repl:3", SIM_POOL_PLAIN, SIM_KEY_MAX);
     calm_crash_host(&calm, 2);
@@ -133,9 +131,8 @@ static void a_survey_counts_all_that_is_missing_before_it_repairs_more_than_one_
     calm_fini(&calm);
 }
 
-static void a_scrub_rebuilds_what_has_rotted_and_nothing_else(void **state)
+static void a_scrub_rebuilds_what_has_rotted_and_nothing_else(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT + 2; i++) {
         struct calm calm;
         begin(&calm, codes[i % CODE_COUNT], i < CODE_COUNT ? SIM_POOL_PLAIN : SIM_POOL_DECIDED, 5);
@@ -153,9 +150,8 @@ static void a_scrub_rebuilds_what_has_rotted_and_nothing_else(void **state)
     }
 }
 
-static void a_read_that_meets_damage_has_that_register_repaired(void **state)
+static void a_read_that_meets_damage_has_that_register_repaired(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:3,2", SIM_POOL_PLAIN, 2);
     put_all(&calm);
@@ -167,9 +163,8 @@ static void a_read_that_meets_damage_has_that_register_repaired(void **state)
     calm_fini(&calm);
 }
 
-static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(void **state)
+static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         struct slice key;
@@ -197,9 +192,8 @@ static void a_lost_value_is_reported_across_restarts_until_it_is_written_anew(vo
     }
 }
 
-static void a_value_in_a_pending_configuration_is_not_lost_while_one_of_its_two_holders_is_down(void **state)
+static void a_value_in_a_pending_configuration_is_not_lost_while_one_of_its_two_holders_is_down(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm,
               &(struct calm_options){
@@ -221,9 +215,8 @@ static void a_value_in_a_pending_configuration_is_not_lost_while_one_of_its_two_
     calm_fini(&calm);
 }
 
-static void a_write_to_a_lost_register_starts_a_survey_within_a_second(void **state)
+static void a_write_to_a_lost_register_starts_a_survey_within_a_second(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "repl:3", SIM_POOL_PLAIN, 1);
     put_all(&calm);
@@ -241,9 +234,8 @@ static void a_write_to_a_lost_register_starts_a_survey_within_a_second(void **st
     calm_fini(&calm);
 }
 
-static void a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_are_intact(void **state)
+static void a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_are_intact(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin(&calm, "rs:5,3", pool, 2);
@@ -269,9 +261,8 @@ static void a_corrupt_record_is_counted_after_one_read_and_as_lost_if_too_few_ar
     }
 }
 
-static void a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_returns(void **state)
+static void a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_returns(void **)
 {
-    (void)state;
     static const struct {
         const char *code;
         uint32_t first_rotten;
@@ -294,9 +285,8 @@ static void a_value_that_needs_a_member_that_is_down_counts_as_lost_until_it_ret
     }
 }
 
-static void marks_do_not_lose_a_value_that_the_disks_can_read_again(void **state)
+static void marks_do_not_lose_a_value_that_the_disks_can_read_again(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "repl:3", SIM_POOL_PLAIN, 1);
     put_all(&calm);
@@ -313,9 +303,8 @@ static void marks_do_not_lose_a_value_that_the_disks_can_read_again(void **state
     calm_fini(&calm);
 }
 
-static void a_full_host_fetches_nothing_until_it_has_room_but_mends_damage(void **state)
+static void a_full_host_fetches_nothing_until_it_has_room_but_mends_damage(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", SIM_POOL_PLAIN, 3);
     assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->error, AREG_OK);
@@ -341,9 +330,8 @@ static void a_full_host_fetches_nothing_until_it_has_room_but_mends_damage(void 
     calm_fini(&calm);
 }
 
-static void a_write_of_which_a_host_hears_nothing_is_found_by_the_routine_survey(void **state)
+static void a_write_of_which_a_host_hears_nothing_is_found_by_the_routine_survey(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "rs:5,3", SIM_POOL_PLAIN, 1);
     calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 4);
@@ -356,9 +344,8 @@ static void a_write_of_which_a_host_hears_nothing_is_found_by_the_routine_survey
     calm_fini(&calm);
 }
 
-static void an_abandoned_write_neither_hides_a_missing_value_nor_is_completed(void **state)
+static void an_abandoned_write_neither_hides_a_missing_value_nor_is_completed(void **)
 {
-    (void)state;
     static struct stored_register found;
     for (unsigned holder_count = 1; holder_count <= 3; holder_count++) {
         struct calm calm;
@@ -378,9 +365,8 @@ static void an_abandoned_write_neither_hides_a_missing_value_nor_is_completed(vo
     }
 }
 
-static void a_scrub_keeps_to_both_of_its_rates(void **state)
+static void a_scrub_keeps_to_both_of_its_rates(void **)
 {
-    (void)state;
     static const struct {
         uint64_t bytes_per_s;
         uint64_t took_ms;
@@ -400,9 +386,8 @@ static void a_scrub_keeps_to_both_of_its_rates(void **state)
     calm_fini(&calm);
 }
 
-static void a_scrub_makes_fewer_small_reads_while_clients_write(void **state)
+static void a_scrub_makes_fewer_small_reads_while_clients_write(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, "repl:1", SIM_POOL_PLAIN, 400);
     for (uint32_t i = 0; i < 400; i++)
@@ -419,9 +404,8 @@ static void a_scrub_makes_fewer_small_reads_while_clients_write(void **state)
     calm_fini(&calm);
 }
 
-static void a_restart_neither_begins_a_scrub_again_nor_delays_the_next(void **state)
+static void a_restart_neither_begins_a_scrub_again_nor_delays_the_next(void **)
 {
-    (void)state;
     const struct scrub_pace pace = {.every_s = 1000, .bytes_per_s = VALUE_BYTES};
     struct calm calm;
     begin(&calm, "repl:1", SIM_POOL_PLAIN, 50);
@@ -443,9 +427,8 @@ static void a_restart_neither_begins_a_scrub_again_nor_delays_the_next(void **st
     calm_fini(&calm);
 }
 
-static void random_runs_with_repairs_restore_every_fragment(void **state)
+static void random_runs_with_repairs_restore_every_fragment(void **)
 {
-    (void)state;
     uint64_t rebuilt_count = 0;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         const struct sim_options options = {

@@ -14,9 +14,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_NUMBER_BEFORE_COMMIT] = 3, [PLANT_ADDRESS_SELF_ANNOUNCED] = 2,
 };
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_restores &&
                                                       !plant_info(plant)->needs_roles && !plant_info(plant)->scenario);
@@ -24,9 +23,8 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **state)
+static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **)
 {
-    (void)state;
     static const unsigned needed[PLANT_COUNT] = {
         [PLANT_ALLOW_MINORITY] = 20,
         [PLANT_ALLOW_UNCHECKED] = 4,
@@ -39,9 +37,8 @@ static void every_planted_bug_in_the_exchange_of_allow_lists_is_found(void **sta
     assert_int_equal(plant_find_all(&options, needed), 0);
 }
 
-static void copies_are_fenced_and_nothing_breaks(void **state)
+static void copies_are_fenced_and_nothing_breaks(void **)
 {
-    (void)state;
     uint64_t fenced_count = 0;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         const struct sim_options options = {

@@ -16,9 +16,8 @@ static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_PROOF_IGNORED] = 12,
 };
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_roles &&
                                                       !plant_info(plant)->needs_restores &&
@@ -27,9 +26,8 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     const struct sim_options options = {
         .seed = search_seed(), .pool = SIM_POOL_ANY, .roles = SIM_ROLES_ON, .calls = SIM_CALLS_ANY, .op_count = 400};
     plant_assert_none_found(&options, 40);
@@ -69,9 +67,8 @@ static uint64_t read_among_writers(const char *code, enum sim_pool pool)
     return report.write_back_count;
 }
 
-static void steady_writers_do_not_starve_a_reader(void **state)
+static void steady_writers_do_not_starve_a_reader(void **)
 {
-    (void)state;
     uint64_t settled_count = read_among_writers("repl:3", SIM_POOL_PLAIN);
     settled_count += read_among_writers("rs:5,3", SIM_POOL_PLAIN);
     settled_count += read_among_writers("ldr:3,3", SIM_POOL_PLAIN);

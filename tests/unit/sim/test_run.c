@@ -83,9 +83,8 @@ static uint64_t run_digest(const struct sim_options *options)
 
 enum { SEED_COUNT = 100 };
 
-static void a_seed_tells_the_same_every_time_whatever_ran_in_between(void **state)
+static void a_seed_tells_the_same_every_time_whatever_ran_in_between(void **)
 {
-    (void)state;
     static char *told[SEED_COUNT];
     for (unsigned i = 0; i < SEED_COUNT; i++) {
         told[i] = tell(i);
@@ -113,9 +112,8 @@ static int compare_numbers(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static void different_seeds_give_different_runs(void **state)
+static void different_seeds_give_different_runs(void **)
 {
-    (void)state;
     uint64_t digests[SEED_COUNT];
     for (unsigned i = 0; i < SEED_COUNT; i++)
         digests[i] = run_digest(&(struct sim_options){.seed = i, .op_count = 20});
@@ -124,9 +122,8 @@ static void different_seeds_give_different_runs(void **state)
         assert_true(digests[i - 1] != digests[i]);
 }
 
-static void a_run_is_the_same_whether_somebody_looks_or_not(void **state)
+static void a_run_is_the_same_whether_somebody_looks_or_not(void **)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 10; seed++) {
         struct sim_options options = {.seed = seed, .op_count = OP_COUNT};
         const uint64_t digest = run_digest(&options);
@@ -139,9 +136,8 @@ static void a_run_is_the_same_whether_somebody_looks_or_not(void **state)
 }
 
 /* Setting an option changes the later random choices, but the run stays deterministic. */
-static void a_run_with_given_options_is_the_same_every_time(void **state)
+static void a_run_with_given_options_is_the_same_every_time(void **)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 10; seed++) {
         struct sim_options options = {.seed = seed,
                                       .op_count = OP_COUNT,
@@ -158,9 +154,8 @@ static void a_run_with_given_options_is_the_same_every_time(void **state)
     }
 }
 
-static void simulations_side_by_side_do_not_notice_each_other(void **state)
+static void simulations_side_by_side_do_not_notice_each_other(void **)
 {
-    (void)state;
     enum { SIM_COUNT = 3, STEP_COUNT = 20000 };
     for (uint64_t seed = 0; seed < 5; seed++) {
         /* Two simulations with the same seed, and one with another seed. */

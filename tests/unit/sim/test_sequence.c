@@ -206,9 +206,8 @@ static void finalize(struct hands *hands, uint32_t host_index)
     link_to(hands, host_index, genesis_id(hands), LINK_FINALIZED, hands->descriptors[0]);
 }
 
-static void what_a_reconfiguration_leaves_on_disks_breaks_nothing(void **state)
+static void what_a_reconfiguration_leaves_on_disks_breaks_nothing(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_moved(&hands);
     const struct sequence *sequence = hands.calm.sim->sequence;
@@ -229,9 +228,8 @@ static void what_a_reconfiguration_leaves_on_disks_breaks_nothing(void **state)
 
 /* ---------------------------------------------------------------- I1, I2 */
 
-static void a_successor_that_is_none_breaks_I1(void **state)
+static void a_successor_that_is_none_breaks_I1(void **)
 {
-    (void)state;
     static struct hands hands;
     begin(&hands);
     link_to(&hands, 0, genesis_id(&hands), LINK_PENDING, slice_borrow("c1", 2));
@@ -247,9 +245,8 @@ static void a_successor_that_is_none_breaks_I1(void **state)
     end(&hands, "I1");
 }
 
-static void two_successors_break_I1(void **state)
+static void two_successors_break_I1(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_pending(&hands);
     link_to(&hands, 2, genesis_id(&hands), LINK_PENDING, hands.descriptors[1]);
@@ -259,9 +256,8 @@ static void two_successors_break_I1(void **state)
     end(&hands, "I1");
 }
 
-static void what_goes_back_breaks_I2(void **state)
+static void what_goes_back_breaks_I2(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_moved(&hands);
     finalize(&hands, 0);
@@ -278,9 +274,8 @@ static void what_goes_back_breaks_I2(void **state)
 
 /* ---------------------------------------------------------------- I4, I9, I10 and the rest */
 
-static void a_configuration_that_is_finalized_too_early_breaks_I4(void **state)
+static void a_configuration_that_is_finalized_too_early_breaks_I4(void **)
 {
-    (void)state;
     static struct hands hands;
     /* Its register is on one host only. */
     prepare_pending(&hands);
@@ -305,9 +300,8 @@ static void a_configuration_that_is_finalized_too_early_breaks_I4(void **state)
     end(&hands, "I4");
 }
 
-static void what_was_not_decided_breaks_I9(void **state)
+static void what_was_not_decided_breaks_I9(void **)
 {
-    (void)state;
     static struct hands hands;
     begin(&hands);
     decide(&hands, 0, 1);
@@ -326,9 +320,8 @@ static void what_was_not_decided_breaks_I9(void **state)
     end(&hands, "I9");
 }
 
-static void an_acceptor_that_goes_back_breaks_I9(void **state)
+static void an_acceptor_that_goes_back_breaks_I9(void **)
 {
-    (void)state;
     static struct hands hands;
     begin(&hands);
     accept_as(&hands, 0, genesis_id(&hands), second, none, 0);
@@ -343,9 +336,8 @@ static void an_acceptor_that_goes_back_breaks_I9(void **state)
     end(&hands, "I9");
 }
 
-static void a_register_that_is_gone_breaks_I10(void **state)
+static void a_register_that_is_gone_breaks_I10(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_moved(&hands);
     delete_register(&hands, 0);
@@ -357,9 +349,8 @@ static void a_register_that_is_gone_breaks_I10(void **state)
     end(&hands, "I10");
 }
 
-static void a_successor_of_what_is_pending_breaks_pending(void **state)
+static void a_successor_of_what_is_pending_breaks_pending(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_pending(&hands);
     for (uint32_t i = 0; i < MAJORITY; i++)
@@ -368,9 +359,8 @@ static void a_successor_of_what_is_pending_breaks_pending(void **state)
     end(&hands, "pending");
 }
 
-static void who_is_no_member_breaks_member(void **state)
+static void who_is_no_member_breaks_member(void **)
 {
-    (void)state;
     static struct hands hands;
     begin(&hands);
     hands.configs[0].members[1].incarnation++;
@@ -395,9 +385,8 @@ static struct host_job_item said(const struct hands *hands, enum message_kind ki
         .told = CONFIG_NONE};
 }
 
-static void what_is_acknowledged_and_not_on_disk_breaks_I8_or_I9(void **state)
+static void what_is_acknowledged_and_not_on_disk_breaks_I8_or_I9(void **)
 {
-    (void)state;
     static struct hands hands;
     static const struct {
         enum message_kind kind;
@@ -424,9 +413,8 @@ static void what_is_acknowledged_and_not_on_disk_breaks_I8_or_I9(void **state)
     }
 }
 
-static void what_is_told_and_not_in_the_sequence_breaks_I3(void **state)
+static void what_is_told_and_not_in_the_sequence_breaks_I3(void **)
 {
-    (void)state;
     static struct hands hands;
     prepare_pending(&hands);
     struct sim *sim = hands.calm.sim;
@@ -438,9 +426,8 @@ static void what_is_told_and_not_in_the_sequence_breaks_I3(void **state)
     end(&hands, "I3");
 }
 
-static void who_answers_for_what_is_retired_breaks_I10(void **state)
+static void who_answers_for_what_is_retired_breaks_I10(void **)
 {
-    (void)state;
     static struct hands hands;
     for (unsigned i = 0; i < 2; i++) {
         prepare_moved(&hands);
@@ -456,9 +443,8 @@ static void who_answers_for_what_is_retired_breaks_I10(void **state)
     }
 }
 
-static void who_has_lost_its_disk_and_answers_breaks_amnesia(void **state)
+static void who_has_lost_its_disk_and_answers_breaks_amnesia(void **)
 {
-    (void)state;
     static struct hands hands;
     for (unsigned i = 0; i < 2; i++) {
         begin(&hands);
@@ -494,9 +480,8 @@ static enum areg_error outcome_of(struct calm *calm, enum client_op_kind kind)
     return calm_await(calm, calm_begin_within(calm, 0, kind, 0, 100, SECOND))->error;
 }
 
-static void a_new_disk_serves_genesis_if_the_lost_one_never_registered(void **state)
+static void a_new_disk_serves_genesis_if_the_lost_one_never_registered(void **)
 {
-    (void)state;
     static struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .reconfigurer_count = 1, .down_hosts = 1});
     calm_idle(&calm, 3 * SECOND);
@@ -514,9 +499,8 @@ static void a_new_disk_serves_genesis_if_the_lost_one_never_registered(void **st
     calm_fini(&calm);
 }
 
-static void who_registers_in_place_of_a_disk_that_served_breaks_amnesia(void **state)
+static void who_registers_in_place_of_a_disk_that_served_breaks_amnesia(void **)
 {
-    (void)state;
     static struct hands hands;
     begin(&hands);
     struct sim *sim = hands.calm.sim;

@@ -15,9 +15,8 @@ static struct sim_options busy_options(void)
         .seed = search_seed(), .has_sessions = true, .client_count = 3, .depth = 3, .key_count = 4, .op_count = 600};
 }
 
-static void every_planted_bug_is_found(void **state)
+static void every_planted_bug_is_found(void **)
 {
-    (void)state;
     /* The average number of seeds needed, rounded up, measured on seeds 1 to 40. */
     static const unsigned seeds_needed[PLANT_COUNT] = {
         [PLANT_SESSION_NO_BARRIER] = 2,    [PLANT_SESSION_VALID_AT_END] = 2, [PLANT_SESSION_SEEN_AT_START] = 3,
@@ -29,9 +28,8 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
-static void nothing_is_found_where_nothing_is_planted(void **state)
+static void nothing_is_found_where_nothing_is_planted(void **)
 {
-    (void)state;
     struct sim_options options = busy_options();
     options.pool = SIM_POOL_ANY;
     plant_assert_none_found(&options, 10);
@@ -39,9 +37,8 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     plant_assert_none_found(&options, 5);
 }
 
-static void sessions_have_hits_and_leave_the_trace_alone(void **state)
+static void sessions_have_hits_and_leave_the_trace_alone(void **)
 {
-    (void)state;
     struct sim_options options = busy_options();
     struct sim_report with;
     struct sim_report without;

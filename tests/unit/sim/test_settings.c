@@ -55,16 +55,14 @@ static void command_close(struct command *command)
     free(command);
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .reconfigurer_count = 3, .editor_count = 2});
     return editors_run(calm.sim, &(struct sim_edit){.kind = EDIT_NOTHING});
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     calm_fini(&calm);
     return 0;
 }
@@ -128,18 +126,16 @@ static bool alice_edits(void (*mishap)(void), unsigned step)
     return set(alice, FIELD("a", "alice"));
 }
 
-static void two_edits_at_once_both_count(void **state)
+static void two_edits_at_once_both_count(void **)
 {
-    (void)state;
     unsigned step = 1;
     for (; alice_edits(bob_edits, step); step += 3)
         assert_string_equal(values(), "alice;bob;");
     assert_true(step > 20);
 }
 
-static void an_edit_that_dies_is_completed_by_its_repetition(void **state)
+static void an_edit_that_dies_is_completed_by_its_repetition(void **)
 {
-    (void)state;
     unsigned step = 1;
     for (; alice_edits(alice_dies, step); step += 3) {
         set(command_open(ALICE), FIELD("a", "alice"));
@@ -149,9 +145,8 @@ static void an_edit_that_dies_is_completed_by_its_repetition(void **state)
     assert_true(step > 20);
 }
 
-static void a_host_that_was_down_fetches_its_copy(void **state)
+static void a_host_that_was_down_fetches_its_copy(void **)
 {
-    (void)state;
     host_crash(calm.sim, 2);
     bob_edits();
     host_start(calm.sim, 2);
@@ -199,9 +194,8 @@ static void a_restore_brings_unknown_fields_and_an_undo_takes_back_only_those(vo
     assert_false(restore_state_of(&calm.sim->hosts[0].snapshot->settings).is_open);
 }
 
-static void an_undo_leaves_the_settings_if_the_map_was_changed_later(void **state)
+static void an_undo_leaves_the_settings_if_the_map_was_changed_later(void **)
 {
-    (void)state;
     const struct sim_edit new_delta = {.kind = EDIT_SET_DELTA, .pool = {.name = "default", .delta = 2}};
     bob_edits();
     assert_int_equal(editors_run(calm.sim, &new_delta), AREG_OK);
@@ -210,9 +204,8 @@ static void an_undo_leaves_the_settings_if_the_map_was_changed_later(void **stat
     assert_string_equal(values(), "bob;");
 }
 
-static void the_next_edit_drops_the_fields_of_a_pool_that_is_gone(void **state)
+static void the_next_edit_drops_the_fields_of_a_pool_that_is_gone(void **)
 {
-    (void)state;
     set(command_open(ALICE), (struct settings_field){SCOPE_POOL, {"gone", 1}, "quota", "1"});
     bob_edits();
     assert_string_equal(values(), "bob;");

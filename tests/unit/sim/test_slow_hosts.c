@@ -82,9 +82,8 @@ static uint64_t median_of_two_round_puts(struct calm *calm)
 
 /* ---------------------------------------------------------------- some hosts are slow */
 
-static void beside_a_slow_host_a_put_takes_two_rounds_and_at_most_one_and_a_half_times_its_median(void **state)
+static void beside_a_slow_host_a_put_takes_two_rounds_and_at_most_one_and_a_half_times_its_median(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++)
         for (uint32_t slow = 0; slow < N; slow++) {
             struct calm calm;
@@ -97,9 +96,8 @@ static void beside_a_slow_host_a_put_takes_two_rounds_and_at_most_one_and_a_half
         }
 }
 
-static void a_host_that_was_late_twice_gets_no_early_handoffs(void **state)
+static void a_host_that_was_late_twice_gets_no_early_handoffs(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){0});
     set_disk(&calm, 0, SLOW_NS);
@@ -110,9 +108,8 @@ static void a_host_that_was_late_twice_gets_no_early_handoffs(void **state)
     calm_fini(&calm);
 }
 
-static void one_stall_counts_once_however_many_puts_it_delays(void **state)
+static void one_stall_counts_once_however_many_puts_it_delays(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){0});
     set_disk(&calm, 0, SLOW_NS);
@@ -124,9 +121,8 @@ static void one_stall_counts_once_however_many_puts_it_delays(void **state)
     calm_fini(&calm);
 }
 
-static void a_silent_host_gets_early_handoffs_once_it_was_late_beside_the_others(void **state)
+static void a_silent_host_gets_early_handoffs_once_it_was_late_beside_the_others(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){0});
     calm.sim->hosts[0].paused_until_ns = calm.sim->now_ns + 10 * SECOND;
@@ -136,9 +132,8 @@ static void a_silent_host_gets_early_handoffs_once_it_was_late_beside_the_others
     calm_fini(&calm);
 }
 
-static void a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_within_seconds(void **state)
+static void a_slow_host_still_gets_its_fragments_and_the_handoffs_are_freed_within_seconds(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){.has_repairs = true});
     slow_down(&calm, 0);
@@ -164,9 +159,8 @@ static void begin_distant(struct calm *calm, enum sim_pool pool)
     put_many(calm, KEY_COUNT);
 }
 
-static void a_distant_client_waits_for_a_host_that_is_a_round_trip_late(void **state)
+static void a_distant_client_waits_for_a_host_that_is_a_round_trip_late(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin_distant(&calm, pool);
@@ -178,9 +172,8 @@ static void a_distant_client_waits_for_a_host_that_is_a_round_trip_late(void **s
     }
 }
 
-static void a_distant_client_does_without_a_host_that_is_seconds_late_until_it_recovers(void **state)
+static void a_distant_client_does_without_a_host_that_is_seconds_late_until_it_recovers(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin_distant(&calm, pool);
@@ -213,9 +206,8 @@ static void begin_with_little_room(struct calm *calm)
     }
 }
 
-static void the_handoffs_for_a_slow_host_leave_the_room_to_later_writes(void **state)
+static void the_handoffs_for_a_slow_host_leave_the_room_to_later_writes(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_little_room(&calm);
     set_disk(&calm, 0, SLOW_NS);
@@ -223,9 +215,8 @@ static void the_handoffs_for_a_slow_host_leave_the_room_to_later_writes(void **s
     calm_fini(&calm);
 }
 
-static void with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs(void **state)
+static void with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_little_room(&calm);
     slow_down(&calm, 0);
@@ -242,9 +233,8 @@ static void with_little_room_a_write_still_does_not_wait_for_a_host_that_hangs(v
 /* It is still slower than the others, so each put has ended when its reply comes. */
 #define RECOVERED_NS (4 * USUAL_NS)
 
-static void a_recovered_host_gets_no_more_handoffs(void **state)
+static void a_recovered_host_gets_no_more_handoffs(void **)
 {
-    (void)state;
     for (enum sim_pool pool = SIM_POOL_PLAIN; pool <= SIM_POOL_DECIDED; pool++) {
         struct calm calm;
         begin(&calm, (struct calm_options){.pool = pool});
@@ -271,9 +261,8 @@ static struct cost put_and_leave(struct calm *calm)
     return cost;
 }
 
-static void a_client_that_reads_replies_late_waits_for_a_slow_host_once_in_17_puts_and_sees_it_recover(void **state)
+static void a_client_that_reads_replies_late_waits_for_a_slow_host_once_in_17_puts_and_sees_it_recover(void **)
 {
-    (void)state;
     enum { PERIOD = 17 };
     struct calm calm;
     begin(&calm, (struct calm_options){0});
@@ -318,9 +307,8 @@ static uint64_t upload(struct busy_disks disks, uint32_t depth, struct calm_opti
     return permille;
 }
 
-static void with_all_hosts_slow_an_upload_sends_at_most_five_percent_more_than_the_minimum(void **state)
+static void with_all_hosts_slow_an_upload_sends_at_most_five_percent_more_than_the_minimum(void **)
 {
-    (void)state;
     /* Without links, the simulator repeats a request after a second, so two commits must take less. */
     static const struct busy_disks loads[] = {
         {SLOW_NS, 0, 0},         {400 * MS, 0, 0},        {USUAL_NS, SLOW_NS, 2},  {USUAL_NS, SLOW_NS, 5},
@@ -336,9 +324,8 @@ static void with_all_hosts_slow_an_upload_sends_at_most_five_percent_more_than_t
     assert_in_range(worst, 1000, 1050);
 }
 
-static void with_commits_of_seconds_an_upload_sends_at_most_five_percent_more_than_the_minimum(void **state)
+static void with_commits_of_seconds_an_upload_sends_at_most_five_percent_more_than_the_minimum(void **)
 {
-    (void)state;
     static const struct busy_disks loads[] = {{2 * SECOND, 0, 0}, {400 * MS, 2 * SECOND, 20}};
     for (size_t i = 0; i < sizeof loads / sizeof loads[0]; i++) {
         /* With a plain pool, the simulator keeps every timer that a link has replaced, which takes too long. */
@@ -347,9 +334,8 @@ static void with_commits_of_seconds_an_upload_sends_at_most_five_percent_more_th
     }
 }
 
-static void hosts_that_are_all_silent_for_seconds_get_no_handoffs(void **state)
+static void hosts_that_are_all_silent_for_seconds_get_no_handoffs(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){0});
     for (uint32_t i = 0; i < N; i++)
@@ -359,9 +345,8 @@ static void hosts_that_are_all_silent_for_seconds_get_no_handoffs(void **state)
     calm_fini(&calm);
 }
 
-static void a_host_that_is_always_late_is_found_among_busy_ones(void **state)
+static void a_host_that_is_always_late_is_found_among_busy_ones(void **)
 {
-    (void)state;
     struct calm calm;
     begin(&calm, (struct calm_options){0});
     for (uint32_t i = 1; i < N; i++) {

@@ -133,9 +133,8 @@ static bool is_about(double found, double wanted)
 
 /* ---------------------------------------------------------------- the same every time */
 
-static void the_same_seed_comes_to_the_same_bit_for_bit(void **state)
+static void the_same_seed_comes_to_the_same_bit_for_bit(void **)
 {
-    (void)state;
     struct run runs[3];
     for (unsigned i = 0; i < 3; i++) {
         runs[i] = make_run("rs:5,3");
@@ -158,9 +157,8 @@ static void the_same_seed_comes_to_the_same_bit_for_bit(void **state)
         free(runs[i].ops);
 }
 
-static void clients_choose_the_same_whatever_the_cluster_is(void **state)
+static void clients_choose_the_same_whatever_the_cluster_is(void **)
 {
-    (void)state;
     struct run runs[2] = {make_quiet_run("rs:5,3"), make_quiet_run("repl:3")};
     for (unsigned i = 0; i < 2; i++)
         do_run(&runs[i]);
@@ -174,9 +172,8 @@ static void clients_choose_the_same_whatever_the_cluster_is(void **state)
 
 /* ---------------------------------------------------------------- what things cost */
 
-static void an_operation_costs_what_the_protocol_says(void **state)
+static void an_operation_costs_what_the_protocol_says(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "rs:9,5", "rs:3,2", "repl:3", "repl:5"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         struct run run = make_quiet_run(codes[i]);
@@ -202,9 +199,8 @@ static void an_operation_costs_what_the_protocol_says(void **state)
 
 /* ---------------------------------------------------------------- how long things take */
 
-static void messages_and_commits_wait_for_their_turn(void **state)
+static void messages_and_commits_wait_for_their_turn(void **)
 {
-    (void)state;
     struct run run = make_quiet_run("repl:3");
     run.options.processing_ns = 7 * US;
     run.options.switched_off = 1u << ABLATION_CONFIRM; /* confirmations would add to the processing time */
@@ -227,9 +223,8 @@ static void messages_and_commits_wait_for_their_turn(void **state)
     free(run.ops);
 }
 
-static void bytes_take_their_time_on_every_link(void **state)
+static void bytes_take_their_time_on_every_link(void **)
 {
-    (void)state;
     enum { BANDWIDTH = 100 * 1000 * 1000, VALUE_BYTES = 90000 };
     static const double fragment_us = (double)VALUE_BYTES / 3 / BANDWIDTH * 1e6;
     struct run run = make_quiet_run("rs:5,3");
@@ -254,9 +249,8 @@ static void bytes_take_their_time_on_every_link(void **state)
 }
 
 /* The simulator itself asserts the order. */
-static void what_is_sent_on_one_connection_arrives_in_order_however_long_it_is(void **state)
+static void what_is_sent_on_one_connection_arrives_in_order_however_long_it_is(void **)
 {
-    (void)state;
     struct run run = make_run("rs:5,3");
     run.options.mixed_count = 2;
     run.options.read_percent = 50;
@@ -272,9 +266,8 @@ static void what_is_sent_on_one_connection_arrives_in_order_however_long_it_is(v
 }
 
 /* With this many clients, the hosts' bandwidth limits the read throughput. */
-static void bandwidth_is_shared_and_used_up(void **state)
+static void bandwidth_is_shared_and_used_up(void **)
 {
-    (void)state;
     struct run run = make_run("rs:5,3");
     run.options.reader_count = 32;
     run.options.writer_count = 0;
@@ -288,9 +281,8 @@ static void bandwidth_is_shared_and_used_up(void **state)
 }
 
 /* A worker asks for several registers at once: hosts begin another packet for their values, as aregd does. */
-static void replies_that_do_not_fit_one_packet_go_in_several(void **state)
+static void replies_that_do_not_fit_one_packet_go_in_several(void **)
 {
-    (void)state;
     struct run run = make_run("rs:5,3");
     run.options.key_count = 16;
     run.options.value_bytes = 4 << 20;
@@ -303,9 +295,8 @@ static void replies_that_do_not_fit_one_packet_go_in_several(void **state)
 
 /* ---------------------------------------------------------------- open loops */
 
-static void an_open_loop_begins_at_its_rate_and_counts_what_it_missed(void **state)
+static void an_open_loop_begins_at_its_rate_and_counts_what_it_missed(void **)
 {
-    (void)state;
     struct run run = make_run("repl:3");
     run.options.reader_count = 1;
     run.options.writer_count = 1;
@@ -335,9 +326,8 @@ static void an_open_loop_begins_at_its_rate_and_counts_what_it_missed(void **sta
 
 /* ---------------------------------------------------------------- events */
 
-static void hosts_die_and_come_back(void **state)
+static void hosts_die_and_come_back(void **)
 {
-    (void)state;
     struct run run = make_run("rs:5,3");
     run.options.op_count_max = 2000;
     add_event(&run, 10 * MS, STUDY_KILL, 0, "");
@@ -360,9 +350,8 @@ static void hosts_die_and_come_back(void **state)
     free(run.ops);
 }
 
-static void configurations_change_under_load(void **state)
+static void configurations_change_under_load(void **)
 {
-    (void)state;
     static const struct {
         const char *words;
         double stored; /* at rest afterwards */
@@ -449,9 +438,8 @@ static void assert_figures(struct figures found, struct figures wanted)
     assert_about(found.stored_rest, wanted.stored_rest);
 }
 
-static void each_ablation_costs_more_in_its_own_figure_and_in_no_other(void **state)
+static void each_ablation_costs_more_in_its_own_figure_and_in_no_other(void **)
 {
-    (void)state;
     const struct figures all_on = {.reads = {.rounds = 1, .received = 1, .latency_us = 200},
                                    .writes = {.rounds = 2, .sent = 5.0 / 3, .latency_us = 400},
                                    .stored_rest = 5.0 / 3};
@@ -486,9 +474,8 @@ static void each_ablation_costs_more_in_its_own_figure_and_in_no_other(void **st
     }
 }
 
-static void without_any_of_them_it_is_the_papers_protocol(void **state)
+static void without_any_of_them_it_is_the_papers_protocol(void **)
 {
-    (void)state;
     const struct figures paper = figures_of((1u << ABLATION_COUNT) - 1, false);
     assert_about(paper.reads.rounds, 4);
     assert_about(paper.writes.rounds, 4);
@@ -499,9 +486,8 @@ static void without_any_of_them_it_is_the_papers_protocol(void **state)
     assert_about(paper.stored_rest, (DELTA + 1) * 5.0 / 3);
 }
 
-static void a_transfer_costs_more_when_fragments_are_sent_or_take_the_way_round(void **state)
+static void a_transfer_costs_more_when_fragments_are_sent_or_take_the_way_round(void **)
 {
-    (void)state;
     const struct figures best = figures_of(0, true);
     assert_about(best.moved, 1.0 / 3); /* the newcomer fetches the fragment of the replaced member */
     assert_true(best.admin < 0.05);
@@ -518,9 +504,8 @@ static void a_transfer_costs_more_when_fragments_are_sent_or_take_the_way_round(
 }
 
 /* With readers and writers of the same registers, and a change in the middle. */
-static void whatever_is_switched_off_operations_stay_atomic(void **state)
+static void whatever_is_switched_off_operations_stay_atomic(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static const char *const codes[] = {"rs:5,3", "repl:3", "ldr:3,3"};
     for (unsigned i = 0; i <= ABLATION_COUNT; i++) {
@@ -550,9 +535,8 @@ static void whatever_is_switched_off_operations_stay_atomic(void **state)
     }
 }
 
-static void ablations_have_names(void **state)
+static void ablations_have_names(void **)
 {
-    (void)state;
     unsigned switched_off;
     for (unsigned i = 0; i < ABLATION_COUNT; i++) {
         assert_int_equal(ablation_parse(ablation_name((enum ablation)i), &switched_off), AREG_OK);

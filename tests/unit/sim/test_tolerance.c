@@ -56,9 +56,8 @@ static void assert_found(struct sim_options options, const char *why)
     plant_assert_none_found(&options, 1);
 }
 
-static void all_values_outlast_the_losses_that_status_allows(void **state)
+static void all_values_outlast_the_losses_that_status_allows(void **)
 {
-    (void)state;
     for (enum sim_map_use map = SIM_MAP_OFF; map <= SIM_MAP_ON; map++) {
         struct sim_options options = {.seed = search_seed(), .has_tolerance = true, .pool = SIM_POOL_ANY, .map = map};
         struct sim_report report = {0};
@@ -71,23 +70,20 @@ static void all_values_outlast_the_losses_that_status_allows(void **state)
     }
 }
 
-static void a_hollow_handoff_that_is_not_reported_is_found_out(void **state)
+static void a_hollow_handoff_that_is_not_reported_is_found_out(void **)
 {
-    (void)state;
     plant_set(PLANT_HOLLOW_NOT_REPORTED);
     assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_FULL), "the loss of");
 }
 
-static void rot_that_a_host_has_found_is_no_excuse(void **state)
+static void rot_that_a_host_has_found_is_no_excuse(void **)
 {
-    (void)state;
     mistake = HIDES_DAMAGE;
     assert_found(options_with(code_handing_off(3, 2), 1U << FAULT_ROT | 1U << FAULT_CLOG), "the loss of");
 }
 
-static void a_weak_map_in_a_healthy_cluster_is_found_out(void **state)
+static void a_weak_map_in_a_healthy_cluster_is_found_out(void **)
 {
-    (void)state;
     struct sim_options options = options_with(code_handing_off(5, 3), 0);
     options.map = SIM_MAP_ON;
     options.pool_count = options.shard_count = 1;
@@ -96,9 +92,8 @@ static void a_weak_map_in_a_healthy_cluster_is_found_out(void **state)
 }
 
 /* While E is down, the abandoned write on A, B and C looks as if it may have completed. */
-static void a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it(void **state)
+static void a_write_that_is_not_complete_does_not_hide_the_damage_of_the_value_before_it(void **)
 {
-    (void)state;
     enum { A, B, C, D, E };
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .reconfigurer_count = 1, .has_repairs = true});
@@ -147,9 +142,8 @@ static void begin_with_value(struct calm *calm, const char *code)
     calm_idle(calm, SECOND);
 }
 
-static void rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_it(void **state)
+static void rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_it(void **)
 {
-    (void)state;
     static const struct {
         const char *code;
         unsigned holder_count;
@@ -173,9 +167,8 @@ static void rot_in_an_abandoned_write_counts_while_a_loss_could_make_reads_need_
     }
 }
 
-static void a_change_leaves_a_rotten_abandoned_write_behind(void **state)
+static void a_change_leaves_a_rotten_abandoned_write_behind(void **)
 {
-    (void)state;
     struct calm calm;
     begin_with_value(&calm, "repl:3");
     find_rot(&calm, calm_abandon_put(&calm, 0, 0, 100, 1));
@@ -187,9 +180,8 @@ static void a_change_leaves_a_rotten_abandoned_write_behind(void **state)
     calm_fini(&calm);
 }
 
-static void rot_in_a_slow_write_is_repaired_when_the_write_arrives(void **state)
+static void rot_in_a_slow_write_is_repaired_when_the_write_arrives(void **)
 {
-    (void)state;
     static struct stored_register found;
     struct calm calm;
     begin_with_value(&calm, "rs:5,3");
@@ -210,9 +202,8 @@ static void rot_in_a_slow_write_is_repaired_when_the_write_arrives(void **state)
 }
 
 /* The read finds the value complete in the source, and confirms it to the only new member that has room for it. */
-static void a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members(void **state)
+static void a_move_does_not_take_a_confirmation_for_a_quorum_of_the_new_members(void **)
 {
-    (void)state;
     enum { A, B, C, D, E, F };
     enum { CLIENT, ADMIN };
     struct calm calm;
@@ -245,9 +236,8 @@ static bool holds_late_finalizations(const struct transit *transit, void *arg)
     return transit->kind == MESSAGE_FINALIZE && transit->host_index > 0;
 }
 
-static void a_finalization_that_has_reached_one_host_gives_no_tolerance_yet(void **state)
+static void a_finalization_that_has_reached_one_host_gives_no_tolerance_yet(void **)
 {
-    (void)state;
     enum { ADMIN = 1 };
     struct calm calm;
     calm_init(&calm,

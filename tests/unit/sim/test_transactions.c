@@ -387,9 +387,8 @@ static bool fails(const struct schedule *schedule, const char *code, uint64_t se
     return report->broken[0] != 0;
 }
 
-static void transactions_are_serializable_in_all_schedules(void **state)
+static void transactions_are_serializable_in_all_schedules(void **)
 {
-    (void)state;
     unsigned failed_count = 0;
     for (unsigned i = 0; i < SCHEDULE_COUNT * SEED_COUNT; i++)
         failed_count +=
@@ -398,9 +397,8 @@ static void transactions_are_serializable_in_all_schedules(void **state)
 }
 
 /* Ballots are random, so a schedule may need a few seeds. */
-static void every_planted_bug_fails_its_schedule(void **state)
+static void every_planted_bug_fails_its_schedule(void **)
 {
-    (void)state;
     unsigned missed_count = 0;
     for (const struct schedule *schedule = schedules; schedule < schedules + SCHEDULE_COUNT; schedule++) {
         bool is_found = false;
@@ -426,9 +424,8 @@ static struct sim_options random_options(void)
                                 .transactions = SIM_CALLS_ON};
 }
 
-static void transactions_are_serializable_under_random_faults(void **state)
+static void transactions_are_serializable_under_random_faults(void **)
 {
-    (void)state;
     struct sim_options options = random_options();
     options.repairs = SIM_REPAIRS_ANY;
     options.roles = SIM_ROLES_ANY;
@@ -437,9 +434,8 @@ static void transactions_are_serializable_under_random_faults(void **state)
     plant_assert_none_found(&options, 6);
 }
 
-static void no_intent_is_shown_or_left_after_a_disaster(void **state)
+static void no_intent_is_shown_or_left_after_a_disaster(void **)
 {
-    (void)state;
     struct sim_options options = random_options();
     options.has_disaster = true;
     options.watchers = SIM_CALLS_ANY;

@@ -257,9 +257,8 @@ static bool is_fair(struct load load)
     return (load.skew_ns ? 12 : 10) * both.slow >= slow_count && 3 * both.rivals >= rival_count;
 }
 
-static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **state)
+static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **)
 {
-    (void)state;
     unsigned unfair_count = 0;
     for (unsigned i = 0; i < 4 * (TRANSFER + 1); i++) {
         const enum job job = (enum job)(i / 4);
@@ -279,9 +278,8 @@ static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **state)
 }
 
 /* These rivals write more often in one round trip than the hosts keep entries. */
-static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(void **state)
+static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(void **)
 {
-    (void)state;
     unsigned unfair_count = 0;
     for (unsigned i = 0; i < 2 * (GET + 1); i++) {
         const enum job job = (enum job)(i / 2);
@@ -297,9 +295,8 @@ static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(vo
     assert_int_equal(unfair_count, 0);
 }
 
-static void a_key_without_holds_takes_no_time_from_a_writer_and_its_reads_still_end(void **state)
+static void a_key_without_holds_takes_no_time_from_a_writer_and_its_reads_still_end(void **)
 {
-    (void)state;
     struct load load = {.slow_job = JOB_NONE,
                         .rival_job = INCREMENT,
                         .rival_count = 1,
@@ -320,9 +317,8 @@ static void a_key_without_holds_takes_no_time_from_a_writer_and_its_reads_still_
     }
 }
 
-static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **state)
+static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **)
 {
-    (void)state;
     const char *const codes[] = {"rs:5,3", "repl:3", "ec:3+2"};
     for (unsigned i = 0; i < 6; i++) {
         const unsigned skew = i % 2 * 25; /* in round trips of the writer, from host to host */
@@ -349,9 +345,8 @@ static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **stat
     }
 }
 
-static void a_read_of_128_busy_keys_ends_within_its_timeout(void **state)
+static void a_read_of_128_busy_keys_ends_within_its_timeout(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         const uint64_t slow_ns = (i & 2 ? 100 : 20) * MS;
         const struct counts counts = run((struct load){.slow_job = WIDE_READ,
@@ -367,9 +362,8 @@ static void a_read_of_128_busy_keys_ends_within_its_timeout(void **state)
 }
 
 /* The only writer cannot have a conflict. */
-static void a_commit_that_meets_a_hold_locks_again(void **state)
+static void a_commit_that_meets_a_hold_locks_again(void **)
 {
-    (void)state;
     const struct counts counts = run((struct load){.slow_job = WIDE_READ,
                                                    .rival_job = COMMIT,
                                                    .rival_count = 1,
@@ -381,9 +375,8 @@ static void a_commit_that_meets_a_hold_locks_again(void **state)
     assert_int_equal(counts.failed, 0);
 }
 
-static void a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage(void **state)
+static void a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         const struct counts counts = run((struct load){.slow_job = COMMIT,
                                                        .account_count = 2,
@@ -398,9 +391,8 @@ static void a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage(
     }
 }
 
-static void a_write_waits_for_a_hold_unless_a_renewal_or_a_holder_is_behind_it(void **state)
+static void a_write_waits_for_a_hold_unless_a_renewal_or_a_holder_is_behind_it(void **)
 {
-    (void)state;
     const struct hold_use uses[] = {{0}, {.passes = true}, {.id = 1}};
     for (unsigned i = 0; i < 3; i++) {
         struct calm calm;
@@ -422,9 +414,8 @@ static void a_write_waits_for_a_hold_unless_a_renewal_or_a_holder_is_behind_it(v
     }
 }
 
-static void the_read_of_a_renewal_waits_for_a_hold_only_as_long_as_one_try(void **state)
+static void the_read_of_a_renewal_waits_for_a_hold_only_as_long_as_one_try(void **)
 {
-    (void)state;
     static struct operation operation;
     const struct client_op get = {.deadline_ns = 10 * SECOND, .access.hold = {.id = 1, .time_ms = 40, .passes = true}};
     key_holds_submit(&operation, &get, SECOND);
@@ -438,9 +429,8 @@ static bool loses_after(struct machine *machine, uint64_t try_ns)
     return starving_note_loss(machine, machine->time.now_ns - try_ns);
 }
 
-static void a_transaction_that_loses_early_and_late_gets_holds_that_outlast_its_work(void **state)
+static void a_transaction_that_loses_early_and_late_gets_holds_that_outlast_its_work(void **)
 {
-    (void)state;
     static struct machine machine;
     char transact; /* only its presence counts */
     const struct machine fresh = {.transact = (void *)&transact, .request.timeout_ms = TIMEOUT_MS};
@@ -452,9 +442,8 @@ static void a_transaction_that_loses_early_and_late_gets_holds_that_outlast_its_
     assert_in_range(machine.starving.hold.time_ms, 600, 1000);
 }
 
-static void one_commit_of_128_keys_succeeds_at_150_ms(void **state)
+static void one_commit_of_128_keys_succeeds_at_150_ms(void **)
 {
-    (void)state;
     const struct counts counts = run((struct load){.slow_job = COMMIT,
                                                    .account_count = WIDE_COUNT,
                                                    .slow_ns = 150 * MS,
@@ -479,15 +468,13 @@ static uint64_t count_messages_of_a_transfer(unsigned writer_count)
     return counts.message_count / counts.rivals;
 }
 
-static void contention_at_most_doubles_the_messages_of_a_transfer(void **state)
+static void contention_at_most_doubles_the_messages_of_a_transfer(void **)
 {
-    (void)state;
     assert_true(count_messages_of_a_transfer(32) <= 2 * count_messages_of_a_transfer(1));
 }
 
-static void calls_and_transactions_with_holds_are_right_under_random_faults(void **state)
+static void calls_and_transactions_with_holds_are_right_under_random_faults(void **)
 {
-    (void)state;
     const struct sim_options options = {.seed = search_seed(),
                                         .pool = SIM_POOL_DECIDED,
                                         .is_transactional = true,

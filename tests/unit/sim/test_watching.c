@@ -281,9 +281,8 @@ static bool fails(const struct schedule *schedule, enum plant plant)
     return plant == PLANT_NONE ? report->broken[0] != 0 : report->broken[0] == 'W';
 }
 
-static void every_planted_bug_is_found_by_its_schedule(void **state)
+static void every_planted_bug_is_found_by_its_schedule(void **)
 {
-    (void)state;
     unsigned missed_count = 0;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++) {
         bool is_found = false;
@@ -294,9 +293,8 @@ static void every_planted_bug_is_found_by_its_schedule(void **state)
     assert_int_equal(missed_count, 0);
 }
 
-static void the_schedules_pass_without_their_bugs(void **state)
+static void the_schedules_pass_without_their_bugs(void **)
 {
-    (void)state;
     unsigned failed_count = 0;
     for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
         failed_count += fails(&schedules[i], PLANT_NONE);
@@ -305,9 +303,8 @@ static void the_schedules_pass_without_their_bugs(void **state)
 
 /* ---------------------------------------------------------------- without a planted bug */
 
-static void an_outage_is_reported_within_7_s_and_so_is_its_end(void **state)
+static void an_outage_is_reported_within_7_s_and_so_is_its_end(void **)
 {
-    (void)state;
     struct world world = {0};
     struct sim *sim = begin(&world, (struct calm_options){0});
     watch(&world, (struct watching_plan){0});
@@ -324,9 +321,8 @@ static void an_outage_is_reported_within_7_s_and_so_is_its_end(void **state)
     calm_fini(&world.calm);
 }
 
-static void reads_that_are_stuck_do_not_hold_up_other_keys(void **state)
+static void reads_that_are_stuck_do_not_hold_up_other_keys(void **)
 {
-    (void)state;
     struct world world = {0};
     begin(&world, (struct calm_options){.key_count = 10});
     for (uint32_t i = 0; i < 10; i++)
@@ -348,9 +344,8 @@ static void stay_away(struct world *world, uint64_t time_ns)
     calm_idle(&world->calm, time_ns);
 }
 
-static void a_slow_consumer_is_told_only_of_real_outages(void **state)
+static void a_slow_consumer_is_told_only_of_real_outages(void **)
 {
-    (void)state;
     struct world world = {0};
     struct sim *sim = begin(&world, (struct calm_options){0});
     watch(&world, (struct watching_plan){0});
@@ -378,9 +373,8 @@ static void a_slow_consumer_is_told_only_of_real_outages(void **state)
     calm_fini(&world.calm);
 }
 
-static void hosts_with_damaged_stores_do_not_end_a_watch(void **state)
+static void hosts_with_damaged_stores_do_not_end_a_watch(void **)
 {
-    (void)state;
     struct world world = {0};
     struct sim *sim = begin(&world, (struct calm_options){0});
     watch(&world, (struct watching_plan){0});
@@ -399,9 +393,8 @@ static void hosts_with_damaged_stores_do_not_end_a_watch(void **state)
     calm_fini(&world.calm);
 }
 
-static void an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s(void **state)
+static void an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s(void **)
 {
-    (void)state;
     struct world world = {0};
     struct sim *sim = begin(&world, (struct calm_options){0});
     watch(&world, (struct watching_plan){0});
@@ -416,9 +409,8 @@ static void an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s(void **
     calm_fini(&world.calm);
 }
 
-static void nothing_is_found_under_random_faults(void **state)
+static void nothing_is_found_under_random_faults(void **)
 {
-    (void)state;
     const struct sim_options options = {.seed = search_seed(),
                                         .pool = SIM_POOL_ANY,
                                         .watchers = SIM_CALLS_ON,

@@ -18,9 +18,8 @@ static void assert_first_moment(const struct sim_clock *clock, uint64_t local_ns
         assert_true(clock_local(clock, now_ns - 1) < local_ns);
 }
 
-static void a_clock_shows_a_time_first_when_its_inverse_says(void **state)
+static void a_clock_shows_a_time_first_when_its_inverse_says(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 200000; i++) {
         const uint64_t now_ns = random_next(&random) >> (8 + random_below(&random, 50));
@@ -45,9 +44,8 @@ static void a_clock_shows_a_time_first_when_its_inverse_says(void **state)
     }
 }
 
-static void a_right_clock_shows_the_time(void **state)
+static void a_right_clock_shows_the_time(void **)
 {
-    (void)state;
     const struct sim_clock clock = {.rate = CLOCK_RATE_ONE};
     static const uint64_t times[] = {0, 1, SECOND, UINT64_C(1) << 62, UINT64_MAX - 1};
     for (unsigned i = 0; i < sizeof times / sizeof times[0]; i++) {
@@ -56,9 +54,8 @@ static void a_right_clock_shows_the_time(void **state)
     }
 }
 
-static void a_time_that_a_clock_never_shows_is_never_due(void **state)
+static void a_time_that_a_clock_never_shows_is_never_due(void **)
 {
-    (void)state;
     const struct sim_clock slow = {.rate = CLOCK_RATE_ONE / 2};
     assert_int_equal(clock_global(&slow, UINT64_MAX), UINT64_MAX - 1);
     const struct sim_clock ahead = {.rate = CLOCK_RATE_ONE, .offset_ns = INT64_MAX};
@@ -72,9 +69,8 @@ static void a_time_that_a_clock_never_shows_is_never_due(void **state)
 
 enum { DRAW_COUNT = 200000 };
 
-static void draws_stay_within_their_bounds_and_reach_them(void **state)
+static void draws_stay_within_their_bounds_and_reach_them(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .seed = test_random().state});
     struct sim *sim = calm.sim;
@@ -102,9 +98,8 @@ static void draws_stay_within_their_bounds_and_reach_them(void **state)
     calm_fini(&calm);
 }
 
-static void scaled_draws_are_of_every_size_alike(void **state)
+static void scaled_draws_are_of_every_size_alike(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .seed = test_random().state});
     unsigned counts[10] = {0};
@@ -115,9 +110,8 @@ static void scaled_draws_are_of_every_size_alike(void **state)
     calm_fini(&calm);
 }
 
-static void exponential_draws_keep_their_mean_and_never_pass_twenty_times_it(void **state)
+static void exponential_draws_keep_their_mean_and_never_pass_twenty_times_it(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .seed = test_random().state});
     static const uint64_t means[] = {1, 100, 20 * MS};
@@ -134,9 +128,8 @@ static void exponential_draws_keep_their_mean_and_never_pass_twenty_times_it(voi
     calm_fini(&calm);
 }
 
-static void what_never_happens_draws_nothing_and_the_rest_as_often_as_it_should(void **state)
+static void what_never_happens_draws_nothing_and_the_rest_as_often_as_it_should(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .seed = test_random().state});
     const uint64_t before = calm.sim->random.state;
@@ -177,9 +170,8 @@ static void await_in_order(struct calm *calm, unsigned count)
     }
 }
 
-static void packets_of_one_link_arrive_in_their_order_also_after_a_pause(void **state)
+static void packets_of_one_link_arrive_in_their_order_also_after_a_pause(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm,
               &(struct calm_options){
@@ -199,9 +191,8 @@ static void packets_of_one_link_arrive_in_their_order_also_after_a_pause(void **
     calm_fini(&calm);
 }
 
-static void a_paused_process_does_nothing_until_it_goes_on(void **state)
+static void a_paused_process_does_nothing_until_it_goes_on(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "repl:3", .seed = test_random().state});
     const uint64_t until_ns = calm.sim->now_ns + SECOND;
@@ -222,9 +213,8 @@ static void a_paused_process_does_nothing_until_it_goes_on(void **state)
     calm_fini(&calm);
 }
 
-static void time_that_stands_still_is_found(void **state)
+static void time_that_stands_still_is_found(void **)
 {
-    (void)state;
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3"});
     /* An endless chain of events at one instant. */

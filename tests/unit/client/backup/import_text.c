@@ -516,9 +516,8 @@ enum areg_error import_file(uint64_t flags)
     return target_import(file.bytes, (struct import_request){.flags = flags});
 }
 
-int free_all(void **state)
+int free_all(void **)
 {
-    (void)state;
     target_close();
     buffer_unref(own.room);
     while (own.known_count > 0)

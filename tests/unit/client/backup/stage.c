@@ -109,30 +109,28 @@ struct config stage_config(uint32_t shard, uint32_t index, const char *hosts)
 
 /* ---------------------------------------------------------------- in place of the engine */
 
-#define UNUSED __attribute__((unused))
-
-WRAP(const struct cluster *, client_cluster, UNUSED const struct client *client)
+WRAP(const struct cluster *, client_cluster, const struct client *)
 {
     return &stage.cluster;
 }
 
-WRAP(const struct cluster *, port_await_cluster, UNUSED struct port *port, UNUSED uint64_t until_ns)
+WRAP(const struct cluster *, port_await_cluster, struct port *, uint64_t)
 {
     return stage.lacks_cluster ? NULL : &stage.cluster;
 }
 
-WRAP(struct map *, client_map, UNUSED const struct client *client)
+WRAP(struct map *, client_map, const struct client *)
 {
     return stage.copy;
 }
 
-WRAP(void, client_adopt_map, UNUSED struct client *client, UNUSED uint64_t now_ns, struct map *map)
+WRAP(void, client_adopt_map, struct client *, uint64_t, struct map *map)
 {
     map_unref(stage.copy);
     stage.copy = map_ref(map);
 }
 
-WRAP(uint64_t, client_map_expected_ns, UNUSED const struct client *client)
+WRAP(uint64_t, client_map_expected_ns, const struct client *)
 {
     return stage.map_expected_ns;
 }
@@ -144,13 +142,13 @@ WRAP(enum areg_error, map_decode, struct slice encoded, struct map **map)
     return stage.map_error;
 }
 
-WRAP(const struct pool *, client_pool, UNUSED const struct client *client)
+WRAP(const struct pool *, client_pool, const struct client *)
 {
     const struct map_pool *pool = map_pool_named(stage.map, stage.backup.own_pool);
     return pool ? &pool->pool : NULL;
 }
 
-WRAP(const struct config *, sequence_known_config, UNUSED const struct client *client, uint32_t shard)
+WRAP(const struct config *, sequence_known_config, const struct client *, uint32_t shard)
 {
     static struct config config;
     if (shard < 2)
@@ -159,12 +157,12 @@ WRAP(const struct config *, sequence_known_config, UNUSED const struct client *c
     return &config;
 }
 
-WRAP(struct known_floor, client_known_floor, UNUSED const struct client *client, const struct pool *pool)
+WRAP(struct known_floor, client_known_floor, const struct client *, const struct pool *pool)
 {
     return (struct known_floor){.z = stage.listing_count > 0 ? stage.floor_z[position_of(pool)] : 0};
 }
 
-WRAP(uint64_t, client_known_rescue_ns, UNUSED const struct client *client, const struct pool *pool)
+WRAP(uint64_t, client_known_rescue_ns, const struct client *, const struct pool *pool)
 {
     return stage.rescue_ns[position_of(pool)];
 }
@@ -182,13 +180,12 @@ static enum areg_error read_settings(struct cluster_settings *settings)
     return error;
 }
 
-WRAP(enum areg_error, settings_register_read, UNUSED const struct settings_register *from,
-     struct cluster_settings *settings)
+WRAP(enum areg_error, settings_register_read, const struct settings_register *, struct cluster_settings *settings)
 {
     return read_settings(settings);
 }
 
-WRAP(enum areg_error, settings_register_read_copies, UNUSED const struct settings_register *from,
+WRAP(enum areg_error, settings_register_read_copies, const struct settings_register *,
      struct cluster_settings *settings)
 {
     return read_settings(settings);
@@ -570,28 +567,28 @@ static void wait_until(struct port *port, uint64_t until_ns)
     stage_own_memory(was_own);
 }
 
-static uint64_t now_ns(UNUSED const struct port *port)
+static uint64_t now_ns(const struct port *)
 {
     return stage.now_ns;
 }
 
-static uint64_t wall_ns(UNUSED const struct port *port)
+static uint64_t wall_ns(const struct port *)
 {
     return STAGE_WALL_MS * MS + stage.now_ns % (3600 * SECOND);
 }
 
-static bool is_interrupted(UNUSED const struct port *port)
+static bool is_interrupted(const struct port *)
 {
     return false;
 }
 
-static void lock(UNUSED struct port *port)
+static void lock(struct port *)
 {
     assert_false(inside.is_locked);
     inside.is_locked = true;
 }
 
-static void unlock(UNUSED struct port *port)
+static void unlock(struct port *)
 {
     assert_true(inside.is_locked);
     inside.is_locked = false;
@@ -628,18 +625,18 @@ static void fail_without_cluster(struct backup *backup)
     backup_fail(backup, AREG_EUNAVAIL, "no seed has answered");
 }
 
-static bool is_busy(UNUSED struct backup *backup)
+static bool is_busy(struct backup *)
 {
     return inside.op_count > 0;
 }
 
-static uint64_t draw_id(UNUSED struct backup *backup)
+static uint64_t draw_id(struct backup *)
 {
     static uint64_t count;
     return ++count << 40 | 1;
 }
 
-static void reveal(UNUSED struct backup *backup, const char *pool, struct slice key, struct client_done *done)
+static void reveal(struct backup *, const char *pool, struct slice key, struct client_done *done)
 {
     const bool was_own = stage_own_memory(true);
     struct slice sealed;
@@ -752,9 +749,8 @@ void stage_open(enum pool_kind kind)
     stage_renew_backup();
 }
 
-int stage_close(void **state)
+int stage_close(void **)
 {
-    (void)state;
     while (stage_drop_export())
         continue;
     stage_drop_keys();

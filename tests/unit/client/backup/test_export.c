@@ -30,9 +30,8 @@ static struct stage_key *many(unsigned number)
 
 /* ---------------------------------------------------------------- registers */
 
-static void a_full_export_has_each_value_and_the_tombstones_that_bound_tokens(void **state)
+static void a_full_export_has_each_value_and_the_tombstones_that_bound_tokens(void **)
 {
-    (void)state;
     for (enum pool_kind kind = POOL_PLAIN; kind <= POOL_TRANSACTIONAL; kind++) {
         stage_open(kind);
         stage_do("a=1 b= -c d=long-value d/x=2 -/jd z=3");
@@ -62,9 +61,8 @@ static void assert_unchanged(const struct exported *exported, const char *word, 
     assert_int_equal(record->base.checksum, checksum_crc32(0, slice_borrow(value, strlen(value))));
 }
 
-static void an_incremental_export_has_the_differences_and_reads_only_these(void **state)
+static void an_incremental_export_has_the_differences_and_reads_only_these(void **)
 {
-    (void)state;
     for (enum pool_kind kind = POOL_PLAIN; kind <= POOL_DECIDED; kind++) {
         stage_open(kind);
         stage_do("a=one b=2 c=3 d=4 e=5 t=6 y=7");
@@ -100,9 +98,8 @@ static void hide_all(struct listed_key *listed)
     listed->key.bytes = 0;
 }
 
-static void only_a_read_shows_a_value_or_a_deletion(void **state)
+static void only_a_read_shows_a_value_or_a_deletion(void **)
 {
-    (void)state;
     void (*const lies[])(struct listed_key *) = {show_abandoned_deletion, hide_all};
     stage_open(POOL_PLAIN);
     stage_do("a=one");
@@ -120,9 +117,8 @@ static void only_a_read_shows_a_value_or_a_deletion(void **state)
     assert_file(EXPORT(.since = first), "/jo=1 =a", "");
 }
 
-static void a_tag_shows_no_unchanged_value_if_it_is_a_floor_or_the_earlier_export_lacks_the_value(void **state)
+static void a_tag_shows_no_unchanged_value_if_it_is_a_floor_or_the_earlier_export_lacks_the_value(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("a=1 b=2");
     stage_key("a")->tag.w = 0;
@@ -133,9 +129,8 @@ static void a_tag_shows_no_unchanged_value_if_it_is_a_floor_or_the_earlier_expor
     assert_file(EXPORT(.since = first), "a=1 b=2", "");
 }
 
-static void an_earlier_export_must_be_intact_in_order_and_of_the_same_prefix(void **state)
+static void an_earlier_export_must_be_intact_in_order_and_of_the_same_prefix(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("ka=1 kb=2");
     struct exported *first = EXPORT(.prefix = "k");
@@ -154,9 +149,8 @@ static void an_earlier_export_must_be_intact_in_order_and_of_the_same_prefix(voi
 
 /* ---------------------------------------------------------------- reads */
 
-static void reads_fill_their_window_and_are_written_in_order(void **state)
+static void reads_fill_their_window_and_are_written_in_order(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     put_many(300);
     stage.page_count = 50;
@@ -175,9 +169,8 @@ static void reads_fill_their_window_and_are_written_in_order(void **state)
     assert_fails(EXPORT(0), AREG_EBUSY, "");
 }
 
-static void the_values_under_way_fit_16_mib_also_if_listings_have_no_sizes(void **state)
+static void the_values_under_way_fit_16_mib_also_if_listings_have_no_sizes(void **)
 {
-    (void)state;
     static const struct {
         uint32_t bytes;
         uint64_t count;
@@ -213,9 +206,8 @@ static void fail_reads(unsigned count, enum areg_error error, unsigned error_cou
     }
 }
 
-static void a_read_that_times_out_is_repeated_once_with_others_unless_they_are_large(void **state)
+static void a_read_that_times_out_is_repeated_once_with_others_unless_they_are_large(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     put_many(6);
     stage_do("l=1 m=2");
@@ -238,9 +230,8 @@ static void a_read_that_times_out_is_repeated_once_with_others_unless_they_are_l
     }
 }
 
-static void an_error_that_is_not_the_registers_own_ends_the_export(void **state)
+static void an_error_that_is_not_the_registers_own_ends_the_export(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("a=1 b=2 c=3");
     stage_key("b")->error = AREG_EACCES;
@@ -264,9 +255,8 @@ static void an_error_that_is_not_the_registers_own_ends_the_export(void **state)
     assert_fails(EXPORT(.own_pool = "first"), AREG_EUNAVAIL, "no seed has answered");
 }
 
-static void an_interrupted_export_is_continued_with_the_values_that_still_have_their_tags(void **state)
+static void an_interrupted_export_is_continued_with_the_values_that_still_have_their_tags(void **)
 {
-    (void)state;
     for (enum pool_kind kind = POOL_PLAIN; kind <= POOL_DECIDED; kind++) {
         stage_open(kind);
         stage_add_pool("p", kind, 1);
@@ -287,9 +277,8 @@ static void an_interrupted_export_is_continued_with_the_values_that_still_have_t
     }
 }
 
-static void a_value_from_an_interrupted_export_inherits_nothing_from_another_read(void **state)
+static void a_value_from_an_interrupted_export_inherits_nothing_from_another_read(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     put_many(BACKUP_WINDOW_COUNT + 2);
     stage.page_count = 50;
@@ -303,9 +292,8 @@ static void a_value_from_an_interrupted_export_inherits_nothing_from_another_rea
     assert_int_equal(record_of(EXPORT(.salvage = left), "k256")->ttl_ms, 0);
 }
 
-static void values_of_every_size_pass_the_writers_buffer(void **state)
+static void values_of_every_size_pass_the_writers_buffer(void **)
 {
-    (void)state;
     static const size_t sizes[] = {(32 << 10) + 1, 32 << 10, WRITER_BUFFER_BYTES + 3};
     stage_open(POOL_PLAIN);
     put_many(14);
@@ -336,9 +324,8 @@ static void delete_pool(const char *name)
     stage.map->pools[map_pool_named(stage.map, name) - stage.map->pools].state = POOL_DELETING;
 }
 
-static void an_export_has_all_ready_pools_by_their_names_or_the_chosen_one(void **state)
+static void an_export_has_all_ready_pools_by_their_names_or_the_chosen_one(void **)
 {
-    (void)state;
     open_with_pools();
     stage_add_pool("new", POOL_PLAIN, 1)->state = POOL_CREATING;
     const struct exported *all = EXPORT(0);
@@ -362,9 +349,8 @@ static void an_export_has_all_ready_pools_by_their_names_or_the_chosen_one(void 
     assert_fails(EXPORT(0), AREG_EVERSION, "cannot read the map of pools");
 }
 
-static void a_deleted_pool_gets_a_deletion_for_each_key_once(void **state)
+static void a_deleted_pool_gets_a_deletion_for_each_key_once(void **)
 {
-    (void)state;
     open_with_pools();
     stage_add_pool("o", POOL_OBJECTS, 1);
     stage_do("o:x=&1.2 -q:b q:l/p1 -q:l/p0 q:l=@2:.:1 q:m=6");
@@ -383,9 +369,8 @@ static void a_deleted_pool_gets_a_deletion_for_each_key_once(void **state)
     assert_string_equal(EXPORT(.since = second)->pools, "p+ q");
 }
 
-static void an_earlier_export_may_not_lead_to_more_pools_than_a_file_can_have(void **state)
+static void an_earlier_export_may_not_lead_to_more_pools_than_a_file_can_have(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     struct exported *first = EXPORT(0);
     const struct pool *live = &stage_add_pool("p", POOL_PLAIN, 1)->pool;
@@ -403,9 +388,8 @@ static void an_earlier_export_may_not_lead_to_more_pools_than_a_file_can_have(vo
     assert_fails(EXPORT(.since = first), AREG_EINVAL, "has the pool d127");
 }
 
-static void a_chain_never_drops_a_pool_or_changes_its_kind(void **state)
+static void a_chain_never_drops_a_pool_or_changes_its_kind(void **)
 {
-    (void)state;
     open_with_pools();
     const struct exported *all = EXPORT(0);
     const struct exported *one = EXPORT(.pool = "q");
@@ -429,9 +413,8 @@ static void a_chain_never_drops_a_pool_or_changes_its_kind(void **state)
     assert_fails(EXPORT(.since = all), AREG_EINVAL, "this cluster has no such pool");
 }
 
-static void a_pool_that_the_clients_key_may_not_read_is_left_out_of_a_full_export(void **state)
+static void a_pool_that_the_clients_key_may_not_read_is_left_out_of_a_full_export(void **)
 {
-    (void)state;
     open_with_pools();
     const struct exported *all = EXPORT(.prefix = "a");
     stage_fail_shard(P_SHARD, AREG_EACCES);
@@ -443,9 +426,8 @@ static void a_pool_that_the_clients_key_may_not_read_is_left_out_of_a_full_expor
     assert_fails(EXPORT(.prefix = "a", .since = all, .is_partial = true), AREG_EINVAL, "use a key that may read");
 }
 
-static void the_header_has_the_highest_floor_of_the_pools_with_tokens(void **state)
+static void the_header_has_the_highest_floor_of_the_pools_with_tokens(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         stage_open(POOL_TRANSACTIONAL);
         stage_add_pool("p", POOL_TRANSACTIONAL, 1);
@@ -456,9 +438,8 @@ static void the_header_has_the_highest_floor_of_the_pools_with_tokens(void **sta
     }
 }
 
-static void the_header_names_the_cluster_and_the_incarnations_of_some_hosts(void **state)
+static void the_header_names_the_cluster_and_the_incarnations_of_some_hosts(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage.configs[0] = stage_config(0, 1, "01234");
     stage.configs[0].members[1].incarnation = UINT64_C(7) << 32;
@@ -488,9 +469,8 @@ static void the_header_names_the_cluster_and_the_incarnations_of_some_hosts(void
 
 /* ---------------------------------------------------------------- partial exports */
 
-static void a_partial_export_names_the_silent_shards_and_takes_back_no_key_of_these(void **state)
+static void a_partial_export_names_the_silent_shards_and_takes_back_no_key_of_these(void **)
 {
-    (void)state;
     open_with_pools();
     const struct exported *first = EXPORT(.is_partial = true);
     assert_file(first, "a=1 z=2 p:a=4 p:b=5 q:a=3", "");
@@ -522,9 +502,8 @@ static enum areg_error time_out(struct slice prefix)
     return prefix.bytes == 0 ? AREG_EUNAVAIL : AREG_OK;
 }
 
-static void a_partial_export_goes_on_if_a_shard_becomes_silent_in_the_middle(void **state)
+static void a_partial_export_goes_on_if_a_shard_becomes_silent_in_the_middle(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("a=1 b=2 c=3 d=4 y=5 z=6 zz=7");
     stage.on_page = stop_second_pool_at_third_page;
@@ -537,9 +516,8 @@ static void a_partial_export_goes_on_if_a_shard_becomes_silent_in_the_middle(voi
     assert_file(EXPORT(.is_partial = true), "a=1 b=2 c=3 d=4 y=5 ?z ?zz", "shard@second");
 }
 
-static void a_partial_export_probes_all_shards_of_a_wide_pool(void **state)
+static void a_partial_export_probes_all_shards_of_a_wide_pool(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage.map->next_pool_number = 1000;
     const uint32_t first = stage_add_pool("p", POOL_PLAIN, 2 * BACKUP_WINDOW_COUNT + 1)->pool.shard_first;
@@ -548,9 +526,8 @@ static void a_partial_export_probes_all_shards_of_a_wide_pool(void **state)
     assert_int_equal(stage.probe_count, 2 * BACKUP_WINDOW_COUNT + 1);
 }
 
-static void without_the_maps_quorum_a_partial_export_takes_a_copy_and_deletes_no_pool(void **state)
+static void without_the_maps_quorum_a_partial_export_takes_a_copy_and_deletes_no_pool(void **)
 {
-    (void)state;
     open_with_pools();
     const struct exported *first = EXPORT(0);
     stage_do("#%d", MAP_SHARD);
@@ -564,9 +541,8 @@ static void without_the_maps_quorum_a_partial_export_takes_a_copy_and_deletes_no
     assert_fails(EXPORT(.is_partial = true), AREG_EACCES, "cannot read the map");
 }
 
-static void without_a_copy_of_the_map_only_a_silent_shard_explains_its_silence(void **state)
+static void without_a_copy_of_the_map_only_a_silent_shard_explains_its_silence(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("a=1 #%d", MAP_SHARD);
     assert_file(EXPORT(.is_partial = true), "a=1", "shard@.map");
@@ -577,9 +553,8 @@ static void without_a_copy_of_the_map_only_a_silent_shard_explains_its_silence(v
     assert_file(EXPORT(.is_partial = true), "a=1", "shard@second shard@.map");
 }
 
-static void the_end_mark_names_all_pools_with_missing_shards_or_none(void **state)
+static void the_end_mark_names_all_pools_with_missing_shards_or_none(void **)
 {
-    (void)state;
     for (unsigned last_bytes = 22; last_bytes <= 24; last_bytes++) {
         stage_open(POOL_PLAIN);
         for (unsigned i = 0; i < 8; i++) {
@@ -593,9 +568,8 @@ static void the_end_mark_names_all_pools_with_missing_shards_or_none(void **stat
 
 /* ---------------------------------------------------------------- unfinished restores */
 
-static void an_export_during_a_restore_or_an_import_is_marked(void **state)
+static void an_export_during_a_restore_or_an_import_is_marked(void **)
 {
-    (void)state;
     static const struct {
         const char *open_restore;
         const char *changes;
@@ -620,9 +594,8 @@ static void an_export_during_a_restore_or_an_import_is_marked(void **state)
     assert_false(partial->end.flags);
 }
 
-static void a_restore_that_begins_during_the_export_is_noticed_but_an_outage_at_its_end_is_not(void **state)
+static void a_restore_that_begins_during_the_export_is_noticed_but_an_outage_at_its_end_is_not(void **)
 {
-    (void)state;
     static const struct {
         const char *changes;
         const char *problems;
@@ -640,9 +613,8 @@ static void delete_p_after_its_export(struct stage_key *key)
         stage_fail_shard(Q_SHARD, AREG_EINVAL);
 }
 
-static void a_pool_may_be_deleted_after_its_export(void **state)
+static void a_pool_may_be_deleted_after_its_export(void **)
 {
-    (void)state;
     open_with_pools();
     stage.on_read = delete_p_after_its_export;
     assert_file(EXPORT(0), "a=1 z=2 p:a=4 p:b=5 q:a=3", "");
@@ -650,9 +622,8 @@ static void a_pool_may_be_deleted_after_its_export(void **state)
 
 /* ---------------------------------------------------------------- the file that is replaced */
 
-static void the_former_file_is_kept_if_it_is_of_anything_else(void **state)
+static void the_former_file_is_kept_if_it_is_of_anything_else(void **)
 {
-    (void)state;
     open_with_pools();
     struct exported *all = EXPORT(0);
     const struct exported *one = EXPORT(.pool = "first");
@@ -688,9 +659,8 @@ static void the_former_file_is_kept_if_it_is_of_anything_else(void **state)
     assert_null(EXPORT(.former = all)->why_kept);
 }
 
-static void the_former_file_is_kept_if_a_restore_of_the_new_one_may_need_it(void **state)
+static void the_former_file_is_kept_if_a_restore_of_the_new_one_may_need_it(void **)
 {
-    (void)state;
     enum { COUNT = 8 };
     /* A chain 0 to 4; 5 follows 1, and 6 follows 2; 7 is another full export. The new one follows 3. */
     static const int parents[COUNT] = {-1, 0, 1, 2, 3, 1, 2, -1};
@@ -711,9 +681,8 @@ static void the_former_file_is_kept_if_a_restore_of_the_new_one_may_need_it(void
 
 /* ---------------------------------------------------------------- failures */
 
-static void whichever_step_fails_no_incomplete_file_is_committed(void **state)
+static void whichever_step_fails_no_incomplete_file_is_committed(void **)
 {
-    (void)state;
     stage_open(POOL_DECIDED);
     stage_add_pool("p", POOL_PLAIN, 1);
     stage_do("a=one b=2 c=3 p:a=4");

@@ -28,9 +28,8 @@ static unsigned read_count_of(const char *word)
 
 /* ---------------------------------------------------------------- logs at rest */
 
-static void a_log_is_its_parts_then_its_large_records_and_then_its_head(void **state)
+static void a_log_is_its_parts_then_its_large_records_and_then_its_head(void **)
 {
-    (void)state;
     for (enum encryption encryption = PLAIN; encryption <= WITHOUT_KEYS; encryption++) {
         open_for_logs(encryption);
         stage_do("a=1 l=@11:.7:9 l/p9=@9:.8 l/p10 l/r7 l/r8 l/x=2 la=3 m=@0 ~n=@1 ~n/p0 ~o=4");
@@ -47,9 +46,8 @@ static void a_log_is_its_parts_then_its_large_records_and_then_its_head(void **s
     }
 }
 
-static void an_incremental_export_reads_only_the_new_registers_of_a_log(void **state)
+static void an_incremental_export_reads_only_the_new_registers_of_a_log(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_do("a=1 l=@2:7 l/p0=@0:8 l/p1 l/r7=seven l/r8 m=2");
     const struct exported *first = EXPORT(0);
@@ -74,9 +72,8 @@ static void an_incremental_export_reads_only_the_new_registers_of_a_log(void **s
     assert_file(EXPORT(.since = third), "=a -l =m", "");
 }
 
-static void a_key_that_becomes_a_log_or_follows_many_keys_below_its_name_is_found(void **state)
+static void a_key_that_becomes_a_log_or_follows_many_keys_below_its_name_is_found(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage.page_count = 50;
     stage_do("k=@0 l=@0 m=@1 m/p0");
@@ -109,9 +106,8 @@ static enum areg_error forbid_wide_listings_later(struct slice prefix)
     return read_count_of("l") > 0 && prefix.bytes == 1 ? AREG_EACCES : AREG_OK;
 }
 
-static void a_log_is_whole_although_the_listing_was_too_early_for_its_inner_registers(void **state)
+static void a_log_is_whole_although_the_listing_was_too_early_for_its_inner_registers(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         open_for_logs(i < 3 ? i : WITHOUT_KEYS);
         stage_do("l=@0:1 l/r1 la=@0 lb=@1 lb/p0");
@@ -122,18 +118,16 @@ static void a_log_is_whole_although_the_listing_was_too_early_for_its_inner_regi
     }
 }
 
-static void an_encrypted_head_is_compared_with_a_listing_that_is_later_than_its_read(void **state)
+static void an_encrypted_head_is_compared_with_a_listing_that_is_later_than_its_read(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage_do("a=@0 l=@0:1 l/r1");
     stage.on_list = hide_inner_registers_at_first;
     assert_file(EXPORT(0), "a=@0 l/r1 l=@0", "");
 }
 
-static void a_prefix_below_a_name_exports_parts_like_other_registers(void **state)
+static void a_prefix_below_a_name_exports_parts_like_other_registers(void **)
 {
-    (void)state;
     static const char *const names[] = {"l", "~l"};
     for (unsigned i = 0; i < 2; i++) {
         char prefix[AREG_KEY_BYTES_MAX] = "";
@@ -146,9 +140,8 @@ static void a_prefix_below_a_name_exports_parts_like_other_registers(void **stat
     }
 }
 
-static void one_look_at_the_head_decides_for_all_parts_of_a_long_name(void **state)
+static void one_look_at_the_head_decides_for_all_parts_of_a_long_name(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_do("~l=@2 ~l/p0 ~l/p1");
     stage_key("~l")->tag.w = 0; /* A value may have a floor tag, too. */
@@ -156,9 +149,8 @@ static void one_look_at_the_head_decides_for_all_parts_of_a_long_name(void **sta
     assert_int_equal(stage_key("~l")->stat_count, 1);
 }
 
-static void an_earlier_export_lends_a_log_only_its_own_records(void **state)
+static void an_earlier_export_lends_a_log_only_its_own_records(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_do("k=@1 k/p0 l=@1 l/p0 l/x=1");
     struct exported *first = EXPORT(0);
@@ -177,9 +169,8 @@ static void an_earlier_export_lends_a_log_only_its_own_records(void **state)
     assert_false(record_of(last, "k/p0")->size.is_known || (record_of(last, "l/x")->flags & EXPORT_IN_LOG));
 }
 
-static void each_log_of_a_deleted_pool_is_deleted_as_a_log(void **state)
+static void each_log_of_a_deleted_pool_is_deleted_as_a_log(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     struct map_pool *pool = stage_add_pool("p", POOL_DECIDED, 1);
     stage_do("p:k=@1 p:k/p0 p:l=@1 p:l/p0");
@@ -190,9 +181,8 @@ static void each_log_of_a_deleted_pool_is_deleted_as_a_log(void **state)
     assert_true(record_of(next, "p:l/p0")->flags & record_of(next, "p:l")->flags & EXPORT_IN_LOG);
 }
 
-static void in_a_plain_pool_only_inner_registers_below_a_short_name_make_a_log(void **state)
+static void in_a_plain_pool_only_inner_registers_below_a_short_name_make_a_log(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("l=@2 m/p0 ~n/p0");
     assert_file(EXPORT(0), "l=@2 m/p0 ~n/p0", "");
@@ -205,9 +195,8 @@ static void in_a_plain_pool_only_inner_registers_below_a_short_name_make_a_log(v
     assert_true(exported->report.value_count == 4 && !(record_of(exported, "~n")->flags & EXPORT_IN_LOG));
 }
 
-static void an_interrupted_export_is_continued_inside_a_log(void **state)
+static void an_interrupted_export_is_continued_inside_a_log(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_do("a=1 l=@11:7:9 l/p9 l/p10 l/r7 m=2");
     const struct exported *left = EXPORT(0);
@@ -244,9 +233,8 @@ static const struct exported *export_changing_log(enum encryption encryption, co
     return EXPORT(0);
 }
 
-static void a_log_is_exported_as_of_one_read_of_its_head(void **state)
+static void a_log_is_exported_as_of_one_read_of_its_head(void **)
 {
-    (void)state;
     static const struct {
         const char *before_head;
         const char *after_head;
@@ -284,9 +272,8 @@ static void a_log_is_exported_as_of_one_read_of_its_head(void **state)
     }
 }
 
-static void without_keys_parts_are_chased_up_to_one_that_is_absent_or_unreadable(void **state)
+static void without_keys_parts_are_chased_up_to_one_that_is_absent_or_unreadable(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage.floor_z[0] = 5;
     stage_do("l=@0:1 l/r1");
@@ -304,9 +291,8 @@ static void without_keys_parts_are_chased_up_to_one_that_is_absent_or_unreadable
     assert_int_equal(read_count_of("l/p1"), 1);
 }
 
-static void a_listed_register_that_a_compaction_drops_before_its_read_is_deleted(void **state)
+static void a_listed_register_that_a_compaction_drops_before_its_read_is_deleted(void **)
 {
-    (void)state;
     for (unsigned has_floor = 0; has_floor < 2; has_floor++) {
         open_for_logs(PLAIN);
         stage.floor_z[0] = has_floor;
@@ -335,9 +321,8 @@ static void seal_faster(struct stage_key *key)
     part_count += key == stage_key("l");
 }
 
-static void a_log_that_changes_faster_than_it_can_be_read_is_unreadable(void **state)
+static void a_log_that_changes_faster_than_it_can_be_read_is_unreadable(void **)
 {
-    (void)state;
     for (enum encryption encryption = PLAIN; encryption <= WITHOUT_KEYS; encryption += WITHOUT_KEYS) {
         open_for_logs(encryption);
         stage.page_count = 50;
@@ -353,9 +338,8 @@ static void a_log_that_changes_faster_than_it_can_be_read_is_unreadable(void **s
 
 /* ---------------------------------------------------------------- holes */
 
-static void a_register_that_the_head_needs_is_lost_if_it_has_no_value(void **state)
+static void a_register_that_the_head_needs_is_lost_if_it_has_no_value(void **)
 {
-    (void)state;
     static const struct {
         const char *damage;
         const char *full;
@@ -387,9 +371,8 @@ static void a_register_that_the_head_needs_is_lost_if_it_has_no_value(void **sta
     }
 }
 
-static void an_unreadable_register_of_a_log_is_named_and_read_again_by_the_next_export(void **state)
+static void an_unreadable_register_of_a_log_is_named_and_read_again_by_the_next_export(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_do("l=@2 ?l/p0 l/p1");
     const struct exported *first = EXPORT(0);
@@ -408,9 +391,8 @@ static void an_unreadable_register_of_a_log_is_named_and_read_again_by_the_next_
     assert_fails(EXPORT(0), AREG_EUNAVAIL, "cannot read l");
 }
 
-static void a_hole_in_a_long_queue_or_in_a_pool_by_name_gets_the_right_advice(void **state)
+static void a_hole_in_a_long_queue_or_in_a_pool_by_name_gets_the_right_advice(void **)
 {
-    (void)state;
     uint8_t encoded[256];
     struct bytes_writer writer = bytes_writer_on(encoded, sizeof encoded);
     open_for_logs(PLAIN);
@@ -429,9 +411,8 @@ static void a_hole_in_a_long_queue_or_in_a_pool_by_name_gets_the_right_advice(vo
     assert_contains(EXPORT(.is_partial = true)->details, "the export lacks some parts of this log or queue");
 }
 
-static void without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before(void **state)
+static void without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage_add_pool("p", POOL_DECIDED, 1);
     stage_do("k=@1 k/p0 l=@2 l/p0 l/p1 l/r7 p:l=@2 p:l/p0 p:l/p1");
@@ -452,9 +433,8 @@ static void without_keys_a_vanished_register_is_a_hole_if_the_head_is_as_before(
     assert_file(EXPORT(.since = whole), "=k/p0 =k =l/p1 l=@2 =p:l/p0 p:l=@2", "doubt:l@first");
 }
 
-static void parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_head(void **state)
+static void parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_head(void **)
 {
-    (void)state;
     static const char *const names[] = {"l", "~l"};
     for (unsigned i = 0; i < 4; i++) {
         const char *name = names[i % 2];
@@ -476,9 +456,8 @@ static void parts_without_a_head_get_one_warning_and_keep_a_file_that_has_the_he
     }
 }
 
-static void a_log_is_compared_only_with_its_own_records_in_the_former_file(void **state)
+static void a_log_is_compared_only_with_its_own_records_in_the_former_file(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage_do("k=@0:7 k/r7 l=@1 l/p0");
     const struct exported *whole = EXPORT(0);
@@ -488,9 +467,8 @@ static void a_log_is_compared_only_with_its_own_records_in_the_former_file(void 
     assert_contains(EXPORT(.former = whole)->why_kept, "has the missing head");
 }
 
-static void parts_whose_head_is_in_a_missing_shard_get_no_warning(void **state)
+static void parts_whose_head_is_in_a_missing_shard_get_no_warning(void **)
 {
-    (void)state;
     open_for_logs(PLAIN);
     stage_add_pool("p", POOL_DECIDED, 2);
     stage_do("p:l=@6 p:l/p0 p:l/p1 p:l/p2 p:l/p3 p:l/p4 p:l/p5 #%u", stage_key("p:l")->shard);
@@ -499,9 +477,8 @@ static void parts_whose_head_is_in_a_missing_shard_get_no_warning(void **state)
     assert_string_equal(exported->problems, "shard@p");
 }
 
-static void each_pool_has_its_own_logs(void **state)
+static void each_pool_has_its_own_logs(void **)
 {
-    (void)state;
     open_for_logs(WITHOUT_KEYS);
     stage_add_pool("p", POOL_DECIDED, 1);
     stage_add_pool("q", POOL_DECIDED, 1);
@@ -521,9 +498,8 @@ static void open_for_objects(const char *changes)
     stage_do("%s", changes);
 }
 
-static void an_object_is_its_name_without_garbage_and_then_its_pieces(void **state)
+static void an_object_is_its_name_without_garbage_and_then_its_pieces(void **)
 {
-    (void)state;
     open_for_objects("o:a=&1.3+ o:b=&2 o:c=&0+ -o:d o:e=&3.1");
     const struct exported *first = EXPORT(0);
     assert_file(first, "o:a *1a0 *2a1 *3a2 o:b o:e *1c0", "");
@@ -540,9 +516,8 @@ static void an_object_is_its_name_without_garbage_and_then_its_pieces(void **sta
     assert_file(EXPORT(.since = second), "o:a *1d0 o:b -o:e", "");
 }
 
-static void an_update_of_an_objects_label_is_a_change(void **state)
+static void an_update_of_an_objects_label_is_a_change(void **)
 {
-    (void)state;
     open_for_objects("o:a=&1.1");
     const struct exported *first = EXPORT(0);
     const struct slice value = stage_key("o:a")->value;
@@ -551,9 +526,8 @@ static void an_update_of_an_objects_label_is_a_change(void **state)
     assert_file(EXPORT(.since = first), "o:a *1a0", "");
 }
 
-static void an_object_that_lacks_a_piece_is_taken_back(void **state)
+static void an_object_that_lacks_a_piece_is_taken_back(void **)
 {
-    (void)state;
     open_for_objects("o:a=&1.3 o:b=&2.1");
     const struct exported *whole = EXPORT(0);
     stage_do("?o:a/d1.1");
@@ -589,9 +563,8 @@ static void delete_at_last_try(struct stage_key *key)
         stage_do("-o:a");
 }
 
-static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_its_next_state(void **state)
+static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_its_next_state(void **)
 {
-    (void)state;
     static const struct {
         const char *changes;
         const char *full;
@@ -621,9 +594,8 @@ static void an_object_that_is_replaced_and_collected_meanwhile_is_followed_by_it
     assert_file(EXPORT(0), "o:a o:a o:a o:a -o:a", "");
 }
 
-static void an_interrupted_export_is_continued_inside_an_object(void **state)
+static void an_interrupted_export_is_continued_inside_an_object(void **)
 {
-    (void)state;
     open_for_objects("o:a=&1.3 o:b=&2 o:c=&3.2 o:d=&4.3 o:e=&5.1");
     struct exported *left = EXPORT(0);
     record_of(left, "o:d")[2].base.checksum = 9; /* The second piece of d is lost. */
@@ -636,9 +608,8 @@ static void an_interrupted_export_is_continued_inside_an_object(void **state)
     assert_int_equal(read_count_of("o:a/d1.2") + read_count_of("o:d/d4.0") + read_count_of("o:e/d5.0"), 0);
 }
 
-static void an_object_or_a_log_may_have_more_registers_than_the_window(void **state)
+static void an_object_or_a_log_may_have_more_registers_than_the_window(void **)
 {
-    (void)state;
     open_for_objects("o:a=&1.260");
     assert_contains(EXPORT(0)->text, "*256a5 *257a6 *258a7 *259a8 *260a9");
     open_for_logs(PLAIN);
@@ -663,9 +634,8 @@ static void show_locks(struct listed_key *listed)
     listed->is_intent = true;
 }
 
-static void a_check_names_what_is_broken_and_reads_only_heads_parts_and_manifests(void **state)
+static void a_check_names_what_is_broken_and_reads_only_heads_parts_and_manifests(void **)
 {
-    (void)state;
     static const char *const unread[] = {"a", "b", "l/r7", "o:s", "o:t", "p:l"};
     open_for_logs(PLAIN);
     stage_add_pool("o", POOL_OBJECTS, 1);
@@ -690,9 +660,8 @@ static void a_check_names_what_is_broken_and_reads_only_heads_parts_and_manifest
 
 /* ---------------------------------------------------------------- failures */
 
-static void whichever_step_fails_no_incomplete_log_or_object_is_committed(void **state)
+static void whichever_step_fails_no_incomplete_log_or_object_is_committed(void **)
 {
-    (void)state;
     for (enum encryption encryption = WITH_KEYS; encryption <= WITHOUT_KEYS; encryption++) {
         open_for_logs(encryption);
         stage_do("k=@0 l=@2:7 l/p0=@0:8 l/p1 l/r7 l/r8 m/p0");
@@ -716,9 +685,8 @@ static void prepare_changing_log(void)
     late_changes = "l/r3 l/p1=@1:1.3 l=@2";
 }
 
-static void whichever_step_fails_a_changing_log_is_not_cut(void **state)
+static void whichever_step_fails_a_changing_log_is_not_cut(void **)
 {
-    (void)state;
     for (enum encryption encryption = PLAIN; encryption <= WITHOUT_KEYS; encryption += WITHOUT_KEYS) {
         open_for_logs(encryption);
         stage.page_count = 50;

@@ -21,9 +21,8 @@ static void open_with_changing_log(bool is_encrypted, const char *before_head)
 }
 
 /* A busy log changes after each read, so an export that repeats a round without need may never end. */
-static void a_busy_log_is_complete_as_soon_as_the_file_has_what_one_head_needs(void **state)
+static void a_busy_log_is_complete_as_soon_as_the_file_has_what_one_head_needs(void **)
 {
-    (void)state;
     static const struct {
         const char *before_head;
         const char *after_head;
@@ -49,17 +48,15 @@ static void a_busy_log_is_complete_as_soon_as_the_file_has_what_one_head_needs(v
     }
 }
 
-static void without_keys_parts_that_are_sealed_after_the_chase_are_left_out(void **state)
+static void without_keys_parts_that_are_sealed_after_the_chase_are_left_out(void **)
 {
-    (void)state;
     open_with_changing_log(true, "l=@1:...");
     stage_after("l/p1", 1, "l/p1 l/p2 l=@3");
     assert_file(EXPORT(0), "l/p0 l/r9 l=@1", "");
 }
 
-static void without_keys_the_chase_follows_the_latest_log_of_a_name(void **state)
+static void without_keys_the_chase_follows_the_latest_log_of_a_name(void **)
 {
-    (void)state;
     stage_open(POOL_DECIDED);
     stage.seals = true;
     stage.page_count = 50;
@@ -79,9 +76,8 @@ static void fail_after_third_head(struct stage_key *key)
         stage.failing_step = stage.step_count + later_step;
 }
 
-static void a_log_whose_table_cannot_grow_for_a_new_register_is_not_committed(void **state)
+static void a_log_whose_table_cannot_grow_for_a_new_register_is_not_committed(void **)
 {
-    (void)state;
     static const char *const changes[] = {"l/r3 l=@1:..3", "l/p1 l=@2"};
     for (unsigned i = 0; i < 2; i++) {
         for (later_step = 1; later_step <= 12; later_step++) {
@@ -95,9 +91,8 @@ static void a_log_whose_table_cannot_grow_for_a_new_register_is_not_committed(vo
     }
 }
 
-static void a_log_whose_head_vanishes_meanwhile_ends_with_a_deletion(void **state)
+static void a_log_whose_head_vanishes_meanwhile_ends_with_a_deletion(void **)
 {
-    (void)state;
     stage_open(POOL_DECIDED);
     stage_do("l=@1 l/p0");
     stage_after("l/p0", 1, "!l");
@@ -110,9 +105,8 @@ static void hide_head(struct listed_key *listed)
         listed->key.bytes = 0;
 }
 
-static void a_part_is_exported_although_the_listing_was_too_early_for_its_head(void **state)
+static void a_part_is_exported_although_the_listing_was_too_early_for_its_head(void **)
 {
-    (void)state;
     stage_open(POOL_DECIDED);
     stage_do("l=@1 l/p0");
     stage.on_list = hide_head;
@@ -134,9 +128,8 @@ static void expire(struct stage_key *key)
     key->is_deleted = true;
 }
 
-static void an_expiry_is_a_change_and_a_lasting_deletion_is_none(void **state)
+static void an_expiry_is_a_change_and_a_lasting_deletion_is_none(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("a=1");
     abandon_write("a");
@@ -147,9 +140,8 @@ static void an_expiry_is_a_change_and_a_lasting_deletion_is_none(void **state)
     }
 }
 
-static void a_key_is_read_for_the_instant_unless_its_listed_tag_shows_the_earlier_value(void **state)
+static void a_key_is_read_for_the_instant_unless_its_listed_tag_shows_the_earlier_value(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage.writing = "";
     stage_do("a=1 b=2 c=3");
@@ -161,9 +153,8 @@ static void a_key_is_read_for_the_instant_unless_its_listed_tag_shows_the_earlie
     assert_int_equal(next->report.staged_count, 2);
 }
 
-static void a_consistent_export_finds_a_hole_through_an_unchanged_part(void **state)
+static void a_consistent_export_finds_a_hole_through_an_unchanged_part(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("l=@1 l/p0=@0:8 l/r8");
     const struct exported *first = EXPORT(.is_consistent = true);
@@ -177,9 +168,8 @@ static bool ignore_hint(const struct watch_hint *hint, void *arg)
     return true;
 }
 
-static void the_timeout_of_a_fetch_begins_after_a_long_listing(void **state)
+static void the_timeout_of_a_fetch_begins_after_a_long_listing(void **)
 {
-    (void)state;
     struct follower follower = {.backup = &stage.backup, .each = ignore_hint};
     stage_open(POOL_TRANSACTIONAL);
     stage.backup.timeout_ms = 600;
@@ -206,9 +196,8 @@ static enum areg_error stop_second_pool(struct slice prefix)
     return AREG_OK;
 }
 
-static void whichever_step_fails_a_listing_that_begins_again_is_freed_once(void **state)
+static void whichever_step_fails_a_listing_that_begins_again_is_freed_once(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage.on_page = stop_second_pool;
     for (uint64_t step = 1; step == 1 || stage.step_error; step++) {
@@ -228,9 +217,8 @@ static enum areg_error learn_of_map(struct slice prefix)
     return AREG_OK;
 }
 
-static void a_map_that_arrives_after_the_choice_of_pools_is_reported_as_missing(void **state)
+static void a_map_that_arrives_after_the_choice_of_pools_is_reported_as_missing(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage_do("a=1 #1 #%d", MAP_SHARD);
     stage.on_page = learn_of_map;

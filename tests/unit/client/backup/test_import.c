@@ -63,17 +63,15 @@ static const struct import_case written[] = {
     {"j=0", "a=1 k=2 kk=3", "j=0 z=2 zk=3", "values=2", .prefix = "k", .to = "z"},
 };
 
-static void an_import_overwrites_or_keeps_what_is_readable(void **state)
+static void an_import_overwrites_or_keeps_what_is_readable(void **)
 {
-    (void)state;
     RUN_CASES(written);
     for (enum hardship hardship = 0; hardship <= HARDSHIP_MEMORY; hardship++)
         run_with_hardship(written, COUNT_OF(written), hardship);
 }
 
-static void a_key_without_a_value_in_the_file_must_have_it_in_the_cluster(void **state)
+static void a_key_without_a_value_in_the_file_must_have_it_in_the_cluster(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         /* In a whole chain, the journal vouches for it. */
         {"", "k=~old", NULL, "unchanged=1", .chain = FOLLOWS},
@@ -117,9 +115,8 @@ static void a_key_without_a_value_in_the_file_must_have_it_in_the_cluster(void *
     assert_null(strstr(target.problems, "k020"));
 }
 
-static void a_write_is_repeated_once_and_never_counted_in_doubt(void **state)
+static void a_write_is_repeated_once_and_never_counted_in_doubt(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "k=1", "k=1", "values=1", .faults = {{ON_WRITE, "k", AREG_EUNAVAIL, .count = 1}}},
         {"", "k=1", "k=1", "values=1", .faults = {{ON_WRITE, "k", AREG_EMAYBE, .count = 1}}},
@@ -151,9 +148,8 @@ static void a_write_is_repeated_once_and_never_counted_in_doubt(void **state)
     RUN_CASES(cases);
 }
 
-static void tags_of_decided_registers_leap_over_all_tokens(void **state)
+static void tags_of_decided_registers_leap_over_all_tokens(void **)
 {
-    (void)state;
     static const struct {
         uint64_t begin_ms, floor_z, z, expected_z;
     } rows[] = {
@@ -191,9 +187,8 @@ static unsigned marked_count(void)
     return count;
 }
 
-static void each_shard_that_the_prefix_reaches_gets_one_mark(void **state)
+static void each_shard_that_the_prefix_reaches_gets_one_mark(void **)
 {
-    (void)state;
     static const struct areg_key key = {.key = "k", .key_bytes = 1};
     const struct {
         const char *prefix;
@@ -227,9 +222,8 @@ static void each_shard_that_the_prefix_reaches_gets_one_mark(void **state)
     }
 }
 
-static void plain_pools_get_one_warning_each_and_no_key_with_a_ttl(void **state)
+static void plain_pools_get_one_warning_each_and_no_key_with_a_ttl(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_file_pool("b", "b/", POOL_PLAIN);
     target_add_file_pool("c", "c/", POOL_DECIDED);
@@ -262,9 +256,8 @@ static void plain_pools_get_one_warning_each_and_no_key_with_a_ttl(void **state)
 
 /* ---------------------------------------------------------------- the window */
 
-static void writes_run_together_as_far_as_the_link_allows(void **state)
+static void writes_run_together_as_far_as_the_link_allows(void **)
 {
-    (void)state;
     file_begin(FULL_ID, full, "");
     add_keys(0, 800, put_of(1));
     file_end();
@@ -293,9 +286,8 @@ static void writes_run_together_as_far_as_the_link_allows(void **state)
     assert_true(target.running_count_max > 4);
 }
 
-static void values_in_flight_stay_within_the_window(void **state)
+static void values_in_flight_stay_within_the_window(void **)
 {
-    (void)state;
     enum { QUARTER = BACKUP_WINDOW_BYTES / 4 };
     static struct writes writes;
     struct buffer *buffer = buffer_create(QUARTER);
@@ -332,9 +324,8 @@ static void values_in_flight_stay_within_the_window(void **state)
 
 /* ---------------------------------------------------------------- the journal */
 
-static void files_are_imported_only_in_the_order_of_their_chain(void **state)
+static void files_are_imported_only_in_the_order_of_their_chain(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     file_of(NEXT_ID, FULL_ID, "k=2");
     assert_int_equal(import_file(0), AREG_ESTALE);
@@ -375,9 +366,8 @@ static void files_are_imported_only_in_the_order_of_their_chain(void **state)
     assert_stored("k=5");
 }
 
-static void parts_of_a_file_have_their_own_chains(void **state)
+static void parts_of_a_file_have_their_own_chains(void **)
 {
-    (void)state;
     const struct selection_request first = {.prefix = text_slice("a"), .is_renamed = true, .to = text_slice("z")};
     const struct selection_request second = {.prefix = text_slice("b"), .is_renamed = true, .to = text_slice("z")};
     target_open(POOL_PLAIN);
@@ -393,9 +383,8 @@ static void parts_of_a_file_have_their_own_chains(void **state)
     assert_int_equal(import_part(0, (struct selection_request){.key_count = 1}), AREG_EINVAL);
 }
 
-static void a_damaged_file_is_imported_but_never_complete(void **state)
+static void a_damaged_file_is_imported_but_never_complete(void **)
 {
-    (void)state;
     target_open(POOL_DECIDED);
     file_begin(NEXT_ID, next, "");
     add_keys(0, 1, (struct export_record){.kind = EXPORT_DEL, .flags = EXPORT_INCREMENTAL | EXPORT_DECIDED});
@@ -445,9 +434,8 @@ static unsigned interrupt_import(uint64_t flags)
     return count;
 }
 
-static void a_continued_import_skips_only_what_it_has_written_itself(void **state)
+static void a_continued_import_skips_only_what_it_has_written_itself(void **)
 {
-    (void)state;
     const struct areg_backup_report *report = &target.backup.report;
     unsigned count = interrupt_import(0);
     store_text("j=other k001=other k002=- k010=other");
@@ -493,9 +481,8 @@ static void a_continued_import_skips_only_what_it_has_written_itself(void **stat
     assert_true(journal_of("", FULL_ID, "").last.offset <= offset);
 }
 
-static void an_import_begins_anew_if_anything_else_is_different(void **state)
+static void an_import_begins_anew_if_anything_else_is_different(void **)
 {
-    (void)state;
     for (unsigned difference = 0; difference < 5; difference++) {
         interrupt_import(difference == 1 ? KEEP : 0);
         if (difference == 2) {
@@ -522,9 +509,8 @@ static void an_import_begins_anew_if_anything_else_is_different(void **state)
 #define A "@f0000000000000f1."
 #define B "@e0000000000000e2."
 
-static void the_newest_first_entry_or_completion_decides_in_a_journal(void **state)
+static void the_newest_first_entry_or_completion_decides_in_a_journal(void **)
 {
-    (void)state;
     static const struct {
         const char *entries[3]; /* the oldest first */
         struct journal_entry last;
@@ -552,9 +538,8 @@ static void the_newest_first_entry_or_completion_decides_in_a_journal(void **sta
     }
 }
 
-static void entries_leap_over_those_that_failed_imports_may_have_left(void **state)
+static void entries_leap_over_those_that_failed_imports_may_have_left(void **)
 {
-    (void)state;
     static const struct {
         struct journal_entry entry;
         uint64_t leap_z;
@@ -571,9 +556,8 @@ static void entries_leap_over_those_that_failed_imports_may_have_left(void **sta
     assert_true(tag_equal(journal_of("", THIRD_ID, "").last_tag, last_tag));
 }
 
-static void a_journal_vouches_for_the_earlier_writes_of_its_first_32_handles(void **state)
+static void a_journal_vouches_for_the_earlier_writes_of_its_first_32_handles(void **)
 {
-    (void)state;
     struct tag tags[JOURNAL_WRITER_COUNT_MAX + 8];
     target_open(POOL_PLAIN);
     for (uint64_t i = 0; i < COUNT_OF(tags); i++) {
@@ -593,9 +577,8 @@ static void a_journal_vouches_for_the_earlier_writes_of_its_first_32_handles(voi
     }
 }
 
-static void a_journal_lies_in_a_pool_below_the_prefix(void **state)
+static void a_journal_lies_in_a_pool_below_the_prefix(void **)
 {
-    (void)state;
     static const char *const rows[][2] = {{"", "b/"}, {"c", "c/"}, {"c/x", "c/x"}, {"e", NULL}};
     target_open(POOL_PLAIN);
     target.cluster.pool_count = 0;
@@ -616,9 +599,8 @@ static void a_journal_lies_in_a_pool_below_the_prefix(void **state)
     assert_int_equal(marked_count(), 6);
 }
 
-static void only_pools_that_the_prefix_reaches_need_a_compaction(void **state)
+static void only_pools_that_the_prefix_reaches_need_a_compaction(void **)
 {
-    (void)state;
     for (const char *digit = "0123"; *digit; digit++) {
         target_open(POOL_TRANSACTIONAL);
         target_add_file_pool("b", "b/", POOL_TRANSACTIONAL);
@@ -631,9 +613,8 @@ static void only_pools_that_the_prefix_reaches_need_a_compaction(void **state)
     }
 }
 
-static void a_restore_stays_open_after_a_denied_key_but_not_after_a_skipped_log(void **state)
+static void a_restore_stays_open_after_a_denied_key_but_not_after_a_skipped_log(void **)
 {
-    (void)state;
     target_open(POOL_DECIDED);
     store_text("L=a0(xy)");
     file_of(FULL_ID, 0, "L=a0(x) k=1");
@@ -646,9 +627,8 @@ static void a_restore_stays_open_after_a_denied_key_but_not_after_a_skipped_log(
     assert_complete("", FULL_ID, JOURNAL_RESTORED);
 }
 
-static void the_outcome_of_a_write_does_not_affect_the_one_a_window_later(void **state)
+static void the_outcome_of_a_write_does_not_affect_the_one_a_window_later(void **)
 {
-    (void)state;
     const struct areg_backup_report *report = &target.backup.report;
     /* A refused write and a repeated one, then two objects in their places, then registers in those. */
     target_open(POOL_DECIDED);

@@ -20,9 +20,8 @@ static const struct export_header full;
 static const struct areg_backup_report *const report = &target.backup.report;
 static char entries[TARGET_TEXT_BYTES];
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     return 0;
 }
@@ -69,9 +68,8 @@ static struct slice packed(const char *words)
 
 /* ---------------------------------------------------------------- the format */
 
-static void a_head_has_its_limits_and_notices_every_changed_bit(void **state)
+static void a_head_has_its_limits_and_notices_every_changed_bit(void **)
 {
-    (void)state;
     const struct export_head largest = {LARGE << 32, INT64_MAX, EXPORT_RECORD_BYTES_MAX, 0xfedcba98};
     const struct export_head wrong[] = {
         {0, 0, 0, 0}, {1, (uint64_t)INT64_MAX + 1, 0, 0}, {1, 0, largest.record_bytes + 1, 0}};
@@ -117,9 +115,8 @@ static void assert_same_fields(struct slice found, struct slice expected)
 }
 
 /* Each row has a record, and what this release writes for it if that differs. */
-static void every_field_of_a_record_is_read_and_written_again(void **state)
+static void every_field_of_a_record_is_read_and_written_again(void **)
 {
-    (void)state;
     static const char *const rows[][2] = {
         {"[12 'areg-export 1 bpre 0x100000001 0x100000002 'p 0xfffffffffffffff 0x100000004 0x100000005 0x100000001 "
          "bset [4 'name 0x100000006 [8 1 2 3 4 5 6 7 0x100000008 0x100000009"},
@@ -156,9 +153,8 @@ static void every_field_of_a_record_is_read_and_written_again(void **state)
     }
 }
 
-static void a_malformed_record_is_refused(void **state)
+static void a_malformed_record_is_refused(void **)
 {
-    (void)state;
     static const char *const rows[] = {
         "[1 'other",
         "[6 'other bk [2 1 2 0 _ _",
@@ -215,9 +211,8 @@ static void assert_problem(const char *format, ...)
 
 static const char *const after_keys[] = {"", "", ", after the key a", ", after the key b", ", after the key c"};
 
-static void any_changed_byte_costs_one_record_and_is_reported_with_its_place(void **state)
+static void any_changed_byte_costs_one_record_and_is_reported_with_its_place(void **)
 {
-    (void)state;
     size_t offsets[6];
     uint8_t bytes[512];
     write_small_file(offsets);
@@ -235,9 +230,8 @@ static void any_changed_byte_costs_one_record_and_is_reported_with_its_place(voi
     }
 }
 
-static void any_cut_is_reported_with_the_intact_part(void **state)
+static void any_cut_is_reported_with_the_intact_part(void **)
 {
-    (void)state;
     size_t offsets[6];
     write_small_file(offsets);
     for (size_t at = 0, frame = 0; at < offsets[5]; at++) {
@@ -266,9 +260,8 @@ static void any_cut_is_reported_with_the_intact_part(void **state)
     assert_problem("damaged: bytes follow the end mark at byte %zu, and are ignored, after the key c\n", offsets[5]);
 }
 
-static void frames_that_are_missing_repeated_or_foreign_are_damage(void **state)
+static void frames_that_are_missing_repeated_or_foreign_are_damage(void **)
 {
-    (void)state;
     file_begin(FULL_ID, full, "");
     const size_t first = file.bytes.bytes;
     file.offset += UINT64_C(1) << 32;
@@ -325,9 +318,8 @@ static size_t take_zeroes(struct source *source, uint8_t *to, size_t room_bytes)
     return bytes > 0 ? bytes : test_source_of(file.bytes).source.take(source, to, room_bytes);
 }
 
-static void the_first_frame_must_be_within_64_mib(void **state)
+static void the_first_frame_must_be_within_64_mib(void **)
 {
-    (void)state;
     static struct reader reader;
     for (uint64_t row = 0; row < 3; row++) {
         file_begin(FULL_ID, full, NULL);
@@ -345,9 +337,8 @@ static void the_first_frame_must_be_within_64_mib(void **state)
     }
 }
 
-static void positions_beyond_4_gib_are_reported_in_full(void **state)
+static void positions_beyond_4_gib_are_reported_in_full(void **)
 {
-    (void)state;
     static struct reader reader;
     const uint64_t far = UINT64_C(5) << 32;
     size_t offsets[6];
@@ -380,9 +371,8 @@ static void positions_beyond_4_gib_are_reported_in_full(void **state)
     reader_close(&reader);
 }
 
-static void damage_fails_an_earlier_export_and_is_ignored_in_a_salvage(void **state)
+static void damage_fails_an_earlier_export_and_is_ignored_in_a_salvage(void **)
 {
-    (void)state;
     static struct reader reader;
     for (unsigned row = 0; row < 6; row++) {
         const enum reader_use use = row % 2 ? READER_SALVAGE : READER_EARLIER;
@@ -408,9 +398,8 @@ static void damage_fails_an_earlier_export_and_is_ignored_in_a_salvage(void **st
     }
 }
 
-static void values_stay_valid_while_the_reader_goes_on(void **state)
+static void values_stay_valid_while_the_reader_goes_on(void **)
 {
-    (void)state;
     static const size_t sizes[] = {100 << 10, 100 << 10, 100 << 10, 0, 600 << 10, 1};
     static struct reader reader;
     static uint8_t value[600 << 10];
@@ -438,9 +427,8 @@ static void values_stay_valid_while_the_reader_goes_on(void **state)
     }
 }
 
-static void a_reader_enters_pools_in_their_order(void **state)
+static void a_reader_enters_pools_in_their_order(void **)
 {
-    (void)state;
     static const char *const rows[][2] = {{"", "a"}, {"b", NULL}, {"c", "c"}, {"e", "e"}, {"f", NULL}};
     static struct reader reader;
     file_begin(FULL_ID, full, "");
@@ -460,9 +448,8 @@ static void a_reader_enters_pools_in_their_order(void **state)
 
 /* ---------------------------------------------------------------- contents */
 
-static void the_report_describes_the_header_and_the_end(void **state)
+static void the_report_describes_the_header_and_the_end(void **)
 {
-    (void)state;
     const struct export_header header = {.since_id = LARGE,
                                          .begin_ms = LARGE + 1,
                                          .flags = EXPORT_CONSISTENT,
@@ -533,9 +520,8 @@ static void add_same(const char *pool, const char *key, uint32_t flags, uint64_t
     file_add(record);
 }
 
-static void a_check_lists_the_keys_and_sums_up_each_pool(void **state)
+static void a_check_lists_the_keys_and_sums_up_each_pool(void **)
 {
-    (void)state;
     enum { PART_BYTES = LOG_HEADER_BYTES + 14 };
     file_begin(FULL_ID, full, "");
     file_add_pool("e", POOL_PLAIN, 0);
@@ -577,9 +563,8 @@ static void a_check_lists_the_keys_and_sums_up_each_pool(void **state)
     assert_pool(0, "", 1, LARGE + 1, 0);
 }
 
-static void keys_with_a_ttl_are_counted_by_their_days(void **state)
+static void keys_with_a_ttl_are_counted_by_their_days(void **)
 {
-    (void)state;
     static const uint64_t ttls_ms[] = {1, 2 * DAY_MS - 1, 2 * DAY_MS, 64 * DAY_MS - 1, 64 * DAY_MS, TTL_MS_MAX};
     file_begin(FULL_ID, full, "");
     for (size_t i = 0; i < COUNT_OF(ttls_ms); i++)
@@ -600,9 +585,8 @@ static void begin_with_setup(const char *words)
     file_add((struct export_record){.header.version = EXPORT_VERSION, .value = packed(words)});
 }
 
-static void the_set_up_tells_the_pools_of_the_cluster_file_apart(void **state)
+static void the_set_up_tells_the_pools_of_the_cluster_file_apart(void **)
 {
-    (void)state;
     begin_with_setup(
         "[3 [5 [7 'p 'repl:3 1 'plain 8 1 bk [7 'long 'repl:3 1 'plain 8 0 bb/c [7 'all 'repl:3 1 'plain 8 0 b "
         "[7 'short 'repl:3 1 'plain 8 0 bb/ [7 'empty 'repl:3 1 'plain 8 0 be/ _ 0");
@@ -632,9 +616,8 @@ static void the_set_up_tells_the_pools_of_the_cluster_file_apart(void **state)
     assert_said("areg-reconfig restore");
 }
 
-static void a_file_may_name_more_pools_than_a_report_has(void **state)
+static void a_file_may_name_more_pools_than_a_report_has(void **)
 {
-    (void)state;
     char name[16];
     file_begin(FULL_ID, full, "");
     for (unsigned i = 0; i <= EXPORT_POOL_COUNT_MAX; i++) {
@@ -650,9 +633,8 @@ static void a_file_may_name_more_pools_than_a_report_has(void **state)
     assert_counts("values=3");
 }
 
-static void further_incarnations_of_a_later_release_change_no_other_field(void **state)
+static void further_incarnations_of_a_later_release_change_no_other_field(void **)
 {
-    (void)state;
     enum { COUNT = 1000 };
     static struct export_record records[1 + COUNT * sizeof(uint64_t) / sizeof(struct export_record) + 1];
     static const struct export_record untouched;
@@ -665,9 +647,8 @@ static void further_incarnations_of_a_later_release_change_no_other_field(void *
     assert_memory_equal(&records[1], &untouched, sizeof untouched);
 }
 
-static void a_register_that_looks_like_an_object_counts_with_its_own_size(void **state)
+static void a_register_that_looks_like_an_object_counts_with_its_own_size(void **)
 {
-    (void)state;
     __attribute__((cleanup(slice_unref))) struct slice name =
         name_encode(&(struct object_name){.has_manifest = true, .manifest.body = text_slice("body")});
     file_begin(FULL_ID, full, "");
@@ -677,9 +658,8 @@ static void a_register_that_looks_like_an_object_counts_with_its_own_size(void *
     assert_pool(0, "", 1, name.bytes, 0);
 }
 
-static void a_check_fails_if_it_is_interrupted_or_lacks_memory(void **state)
+static void a_check_fails_if_it_is_interrupted_or_lacks_memory(void **)
 {
-    (void)state;
     const struct import_request part = {.selection.prefix = text_slice("z")};
     file_of(FULL_ID, 0, "a=1");
     assert_int_equal(target_check(file.bytes, part), AREG_ENOTFOUND);

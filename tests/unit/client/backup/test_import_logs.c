@@ -53,9 +53,8 @@ static const struct import_case continued[] = {
     {"L=? L#a0=a0(x)!", "L#a0=~ L=a1(y)", "L=a1(y) L#a0=a0(x)!", "values=1 unchanged=1", .chain = FOLLOWS},
 };
 
-static void a_log_is_created_or_continued(void **state)
+static void a_log_is_created_or_continued(void **)
 {
-    (void)state;
     RUN_CASES(continued);
 }
 
@@ -104,9 +103,8 @@ static const struct import_case trimmed[] = {
      .earlier_head = "q:a1(y)<1.1"},
 };
 
-static void the_later_trim_counts_and_only_trimmed_registers_are_deleted(void **state)
+static void the_later_trim_counts_and_only_trimmed_registers_are_deleted(void **)
 {
-    (void)state;
     RUN_CASES(trimmed);
 }
 
@@ -133,23 +131,20 @@ static const struct import_case filled[] = {
      .earlier_head = "a0(xy)"},
 };
 
-static void holes_are_filled_also_in_a_log_that_is_kept(void **state)
+static void holes_are_filled_also_in_a_log_that_is_kept(void **)
 {
-    (void)state;
     RUN_CASES(filled);
 }
 
-static void an_import_that_fails_at_any_operation_can_be_repeated(void **state)
+static void an_import_that_fails_at_any_operation_can_be_repeated(void **)
 {
-    (void)state;
     run_with_hardship(continued, COUNT_OF(continued), HARDSHIP_OUTAGE);
     run_with_hardship(trimmed, COUNT_OF(trimmed), HARDSHIP_OUTAGE);
     run_with_hardship(filled, COUNT_OF(filled), HARDSHIP_OUTAGE);
 }
 
-static void so_can_one_that_lacks_memory_or_is_interrupted(void **state)
+static void so_can_one_that_lacks_memory_or_is_interrupted(void **)
 {
-    (void)state;
     const struct import_case cases[] = {
         {"L=a2(z) L#a0=a0(X)! L#a1=a1(Y)! L#X=x L#Y=y", "L#a0=- L#X=- L#Y=y L#a1=a1(Y)! L=a2(z)<1.0",
          .after = "L=a2(z)<1.0 L#a0=- L#a1=a1(Y)! L#X=- L#Y=y"},
@@ -171,9 +166,8 @@ static void so_can_one_that_lacks_memory_or_is_interrupted(void **state)
 
 /* ---------------------------------------------------------------- logs that are skipped */
 
-static void a_log_is_never_set_back_and_never_mixed_with_another(void **state)
+static void a_log_is_never_set_back_and_never_mixed_with_another(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"L=a0(xy)", "L=a0(x)", NULL, "skipped=1", AREG_ESTALE, .said = AHEAD},
         {"L=a0(xy)<0.1", "L=a0(xy)", NULL, "skipped=1", AREG_ESTALE, .said = AHEAD},
@@ -217,9 +211,8 @@ static void a_log_is_never_set_back_and_never_mixed_with_another(void **state)
     RUN_CASES(cases);
 }
 
-static void a_log_that_needs_an_earlier_export_is_skipped(void **state)
+static void a_log_that_needs_an_earlier_export_is_skipped(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "L#a0=~ L#a1=a1(y)! L=a2(z)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS, .chain = FOLLOWS},
         {"L#a0=-", "L#a0=~ L=a1(y)", NULL, "unchanged=1 skipped=1", AREG_ESTALE, LACKS_PARTS, .chain = FOLLOWS},
@@ -263,9 +256,8 @@ static void a_log_that_needs_an_earlier_export_is_skipped(void **state)
     RUN_CASES(cases);
 }
 
-static void encrypted_logs_are_compared_as_far_as_the_value_keys_allow(void **state)
+static void encrypted_logs_are_compared_as_far_as_the_value_keys_allow(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "L#a0=e:a0(x)! L=e:a1(y)", "L=e:a1(y) L#a0=e:a0(x)!", .counts = "values=2"},
         {"L=e:a1(y) L#a0=e:a0(x)!", "L#a0=e:a0(x)! L=e:a1(y)", .counts = "kept=2"},
@@ -311,9 +303,8 @@ static void encrypted_logs_are_compared_as_far_as_the_value_keys_allow(void **st
 
 /* ---------------------------------------------------------------- holes that remain */
 
-static void holes_that_remain_are_reported_with_their_positions(void **state)
+static void holes_that_remain_are_reported_with_their_positions(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "L=a0(xY)", "L=a0(xY)", "values=1 skipped=1", AREG_ECORRUPT,
          .said = "the log lacks 1 of its registers, from position 2 on|areg log trim L --before 3\n"},
@@ -366,9 +357,8 @@ static void holes_that_remain_are_reported_with_their_positions(void **state)
     RUN_CASES(cases);
 }
 
-static void advice_names_a_log_only_if_a_shell_takes_the_name_as_it_is(void **state)
+static void advice_names_a_log_only_if_a_shell_takes_the_name_as_it_is(void **)
 {
-    (void)state;
     static const char *const rows[][2] = {{"a b~", "trim 'a b~' "},
                                           {"-a", "trim LOG "},
                                           {"a'b", "trim LOG "},
@@ -384,9 +374,8 @@ static void advice_names_a_log_only_if_a_shell_takes_the_name_as_it_is(void **st
     assert_non_null(strstr(holes_describe(&holes, slice_borrow(name, 100), text), "trim LOG --before 2"));
 }
 
-static void a_log_may_have_more_parts_than_a_window(void **state)
+static void a_log_may_have_more_parts_than_a_window(void **)
 {
-    (void)state;
     char text[128];
     target_open(POOL_DECIDED);
     for (unsigned number = 0; number < 300; number++) {
@@ -402,9 +391,8 @@ static void a_log_may_have_more_parts_than_a_window(void **state)
 
 /* ---------------------------------------------------------------- clients, faults and damage */
 
-static void a_log_in_use_keeps_what_its_clients_write(void **state)
+static void a_log_in_use_keeps_what_its_clients_write(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"L=a0(x)", "L=a0(xy)", "L=a0(xz)", "skipped=1", AREG_ESTALE, IN_USE,
          .faults = {{ON_WRITE, "L", .meanwhile = "L=a0(xz)"}}},
@@ -452,9 +440,8 @@ static void a_log_in_use_keeps_what_its_clients_write(void **state)
     RUN_CASES(cases);
 }
 
-static void faults_skip_a_log_or_fail_the_import(void **state)
+static void faults_skip_a_log_or_fail_the_import(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "L#a0=a0(x)! L=a1(y) M=1", "M=1", "values=1 skipped=1", AREG_EACCES,
          "skipped L: ", .faults = {{ON_ALL, "L*", AREG_EACCES}}},
@@ -473,9 +460,8 @@ static void faults_skip_a_log_or_fail_the_import(void **state)
     RUN_CASES(cases);
 }
 
-static void a_log_whose_head_is_damaged_is_skipped(void **state)
+static void a_log_whose_head_is_damaged_is_skipped(void **)
 {
-    (void)state;
     target_open(POOL_DECIDED);
     store_text("L=a0(Xy) L#X=x");
     file_begin(FULL_ID, (struct export_header){0}, "");
@@ -490,9 +476,8 @@ static void a_log_whose_head_is_damaged_is_skipped(void **state)
     assert_counts("values=2 damaged=1 skipped=1");
 }
 
-static void a_log_without_a_head_takes_no_record_of_the_next_log_or_pool(void **state)
+static void a_log_without_a_head_takes_no_record_of_the_next_log_or_pool(void **)
 {
-    (void)state;
     static const char *const rows[][3] = {
         {"M=b0(Yz) M#Y=y", "L#X=x M#Y=- M=b0(Yz)<0.1", "L#X=x M=b0(Yz)<0.1 M#Y=-"},
         {"", "L#X=x p:L#Y=y p:L=a0(Y)", "L#X=x p:L=a0(Y) p:L#Y=y"},
@@ -509,9 +494,8 @@ static void a_log_without_a_head_takes_no_record_of_the_next_log_or_pool(void **
     }
 }
 
-static void a_head_is_kept_also_if_the_listing_has_no_sizes(void **state)
+static void a_head_is_kept_also_if_the_listing_has_no_sizes(void **)
 {
-    (void)state;
     target_open(POOL_DECIDED);
     target.lists_no_sizes = true;
     store_text("L=a0(x)");
@@ -523,9 +507,8 @@ static void a_head_is_kept_also_if_the_listing_has_no_sizes(void **state)
     assert_stored("A=1 L=a0(x)");
 }
 
-static void a_value_under_a_key_that_no_log_can_have_is_overwritten(void **state)
+static void a_value_under_a_key_that_no_log_can_have_is_overwritten(void **)
 {
-    (void)state;
     const struct slice key = slice_borrow("a\0b", 3);
     __attribute__((cleanup(slice_unref))) struct slice earlier = value_of_text("a0(x)");
     target_open(POOL_DECIDED);
@@ -537,9 +520,8 @@ static void a_value_under_a_key_that_no_log_can_have_is_overwritten(void **state
     assert_true(slice_equal(stored->value, earlier));
 }
 
-static void an_encrypted_value_that_is_too_large_for_a_head_is_overwritten(void **state)
+static void an_encrypted_value_that_is_too_large_for_a_head_is_overwritten(void **)
 {
-    (void)state;
     const struct slice key = text_slice("k");
     size_t bytes = LOG_HEADER_BYTES;
     while (is_size_of_part(bytes))

@@ -19,15 +19,13 @@ static const struct import_case written[] = {
     {"o:k={abcdefgh}", "o:k=~old", NULL, "unchanged=1", .flags = KEEP, .chain = FOLLOWS},
 };
 
-static void objects_are_written_whole_and_broken_ones_are_replaced(void **state)
+static void objects_are_written_whole_and_broken_ones_are_replaced(void **)
 {
-    (void)state;
     RUN_CASES(written);
 }
 
-static void an_import_of_objects_that_fails_at_any_point_can_be_repeated(void **state)
+static void an_import_of_objects_that_fails_at_any_point_can_be_repeated(void **)
 {
-    (void)state;
     run_with_hardship(written, COUNT_OF(written), HARDSHIP_MEMORY);
     run_with_hardship(written, COUNT_OF(written), HARDSHIP_OUTAGE);
     run_with_hardship(&written[3], 2, HARDSHIP_INTERRUPT);
@@ -85,9 +83,8 @@ static void an_object_that_cannot_be_written_whole_is_reported(void **state)
     RUN_CASES(cases);
 }
 
-static void a_piece_must_be_of_its_object_and_have_its_size(void **state)
+static void a_piece_must_be_of_its_object_and_have_its_size(void **)
 {
-    (void)state;
     static const struct {
         const char *key, *value;
         uint64_t z;
@@ -115,9 +112,8 @@ static void a_piece_must_be_of_its_object_and_have_its_size(void **state)
     }
 }
 
-static void neither_an_encrypted_body_nor_an_encrypted_piece_enters_another_pool(void **state)
+static void neither_an_encrypted_body_nor_an_encrypted_piece_enters_another_pool(void **)
 {
-    (void)state;
     __attribute__((cleanup(slice_unref))) struct slice sealed = value_of_text("e:efgh");
     __attribute__((cleanup(slice_unref))) struct slice name =
         name_encode(&(struct object_name){.has_manifest = true, .manifest.body = sealed});
@@ -138,9 +134,8 @@ static void neither_an_encrypted_body_nor_an_encrypted_piece_enters_another_pool
     }
 }
 
-static void a_hole_is_found_also_beyond_the_first_window_of_pieces(void **state)
+static void a_hole_is_found_also_beyond_the_first_window_of_pieces(void **)
 {
-    (void)state;
     enum { PIECE_COUNT = BACKUP_WINDOW_COUNT + 2 };
     static struct reads reads;
     __attribute__((cleanup(slice_unref))) struct slice table =
@@ -180,9 +175,8 @@ static const struct import_case fitting[] = {
     {BUCKET "{}B2", BUCKET "{}B1", NULL, "", AREG_ESTALE, "another bucket named abc", .bucket = "abc"},
 };
 
-static void an_object_is_imported_only_into_its_own_bucket(void **state)
+static void an_object_is_imported_only_into_its_own_bucket(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {"", "o:abc/k={ab}O1", NULL, "", AREG_ESTALE, NO_BUCKET "|--key .buckets/abc", .prefix = "abc/"},
         {"", "o:xyz/k={ab}O1", NULL, "", AREG_ESTALE, NO_BUCKET "|--to NEW", .prefix = "xyz/", .to = "abc/"},
@@ -217,9 +211,8 @@ static void an_object_is_imported_only_into_its_own_bucket(void **state)
     run_with_hardship(fitting, COUNT_OF(fitting), HARDSHIP_MEMORY);
 }
 
-static void a_bucket_is_read_once_for_all_its_objects(void **state)
+static void a_bucket_is_read_once_for_all_its_objects(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_pool("o", POOL_OBJECTS);
     store_text(BUCKET "{}B2");
@@ -233,9 +226,8 @@ static void a_bucket_is_read_once_for_all_its_objects(void **state)
     assert_int_equal(target.op_counts[CLIENT_GET], 1);
 }
 
-static void a_bucket_replaces_another_one_only_with_the_whole_file(void **state)
+static void a_bucket_replaces_another_one_only_with_the_whole_file(void **)
 {
-    (void)state;
     static const struct import_case cases[] = {
         {BUCKET "{}B2", BUCKET "{}B1", BUCKET "{}B1", "values=1", .said = "doubt abc: |replaces another one"},
         {BUCKET "{}B2", BUCKET "{}B1", NULL, "kept=1", .flags = KEEP},
@@ -254,9 +246,8 @@ static void a_bucket_replaces_another_one_only_with_the_whole_file(void **state)
     RUN_CASES(cases);
 }
 
-static void a_bucket_needs_only_the_object_pools(void **state)
+static void a_bucket_needs_only_the_object_pools(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_pool("o", POOL_OBJECTS);
     file_begin(FULL_ID, (struct export_header){0}, "");
@@ -277,9 +268,8 @@ static void begin_objects(void)
     file_add_pool("o", POOL_OBJECTS, 0);
 }
 
-static void an_object_is_named_if_the_file_is_cut_before_its_pieces(void **state)
+static void an_object_is_named_if_the_file_is_cut_before_its_pieces(void **)
 {
-    (void)state;
     begin_objects();
     file_add_text("o:k={________}");
     assert_int_equal(import_file(0), AREG_ECORRUPT);
@@ -287,9 +277,8 @@ static void an_object_is_named_if_the_file_is_cut_before_its_pieces(void **state
     assert_counts("damaged=1 skipped=1");
 }
 
-static void an_interrupted_import_counts_only_objects_that_it_has_written(void **state)
+static void an_interrupted_import_counts_only_objects_that_it_has_written(void **)
 {
-    (void)state;
     enum areg_error error = AREG_ECANCELED;
     for (uint64_t tick = 1; error == AREG_ECANCELED; tick++) {
         begin_objects();
@@ -303,9 +292,8 @@ static void an_interrupted_import_counts_only_objects_that_it_has_written(void *
     assert_int_equal(error, AREG_OK);
 }
 
-static void a_continued_import_checks_unchanged_objects_again(void **state)
+static void a_continued_import_checks_unchanged_objects_again(void **)
 {
-    (void)state;
     begin_objects();
     target_add_pool("p", POOL_PLAIN);
     store_text("o:k={abcdefgh}");
@@ -321,9 +309,8 @@ static void a_continued_import_checks_unchanged_objects_again(void **state)
 }
 
 /* Encryption would have made the piece larger than the table says. */
-static void a_plain_piece_that_looks_encrypted_enters_another_pool(void **state)
+static void a_plain_piece_that_looks_encrypted_enters_another_pool(void **)
 {
-    (void)state;
     __attribute__((cleanup(slice_unref))) struct slice piece = value_of_text("e:efgh");
     const uint64_t bytes = 2 * piece.bytes;
     __attribute__((cleanup(slice_unref))) struct slice table =

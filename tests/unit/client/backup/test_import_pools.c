@@ -55,9 +55,8 @@ static void run_pool_case(const struct pool_case *row)
         assert_complete(row->own_pool ? row->own_pool : "p", FULL_ID, row->mode);
 }
 
-static void each_pool_of_the_file_goes_to_its_namesake(void **state)
+static void each_pool_of_the_file_goes_to_its_namesake(void **)
 {
-    (void)state;
     static const struct pool_case rows[] = {
         {"op", "k=1 o:k={ab} p:k=2", "k=1 o:k={ab} p:k=2", .mode = 'd'},
         {"p", "p:k=e:secret", "p:k=e:secret", .only_pool = "p", .has_second_file_pool = true, .mode = 'd'},
@@ -85,9 +84,8 @@ static void each_pool_of_the_file_goes_to_its_namesake(void **state)
     assert_string_equal(target.problems, "");
 }
 
-static void a_client_with_a_pool_imports_only_into_that(void **state)
+static void a_client_with_a_pool_imports_only_into_that(void **)
 {
-    (void)state;
     static const struct pool_case rows[] = {
         {"op", "k=1 o:k={ab} p:k=2", "p:k=2", .own_pool = "p", .has_second_file_pool = true, .mode = 'd'},
         {"x", "x:k=1", "p:k=1", .own_pool = "p", .only_pool = "x", .mode = 'd'},
@@ -125,9 +123,8 @@ static void a_client_with_a_pool_imports_only_into_that(void **state)
     }
 }
 
-static void only_an_import_of_all_keys_of_a_journal_counts_as_a_restore(void **state)
+static void only_an_import_of_all_keys_of_a_journal_counts_as_a_restore(void **)
 {
-    (void)state;
     static const struct {
         const char *prefix, *only_pool, *own_pool;
         bool has_second_file_pool;
@@ -151,9 +148,8 @@ static void only_an_import_of_all_keys_of_a_journal_counts_as_a_restore(void **s
     }
 }
 
-static void each_pool_has_its_own_order_and_progress(void **state)
+static void each_pool_has_its_own_order_and_progress(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_pool("p", POOL_PLAIN);
     file_of(FULL_ID, 0, "");
@@ -173,9 +169,8 @@ static void each_pool_has_its_own_order_and_progress(void **state)
     assert_counts("values=1 resumed=2");
 }
 
-static void missing_shards_count_only_in_the_pools_that_are_imported(void **state)
+static void missing_shards_count_only_in_the_pools_that_are_imported(void **)
 {
-    (void)state;
     static const struct {
         const char *own_pool, *missing_pools;
         uint64_t flags, count;
@@ -198,9 +193,8 @@ static void missing_shards_count_only_in_the_pools_that_are_imported(void **stat
     }
 }
 
-static void a_part_is_sought_only_in_the_pool_of_the_client(void **state)
+static void a_part_is_sought_only_in_the_pool_of_the_client(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_pool("p", POOL_PLAIN);
     target.own_pool = "p";
@@ -217,9 +211,8 @@ static void a_part_is_sought_only_in_the_pool_of_the_client(void **state)
     assert_counts("values=2");
 }
 
-static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description(void **state)
+static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lacks_the_pools_description(void **)
 {
-    (void)state;
     for (unsigned is_object = 0; is_object < 2; is_object++) {
         target_open(POOL_PLAIN);
         target_add_pool("p", is_object ? POOL_PLAIN : POOL_OBJECTS);
@@ -233,9 +226,8 @@ static void a_record_never_enters_a_pool_of_the_other_kind_although_the_file_lac
     }
 }
 
-static void damage_does_not_keep_intact_records_from_the_pool_of_the_client(void **state)
+static void damage_does_not_keep_intact_records_from_the_pool_of_the_client(void **)
 {
-    (void)state;
     /* The description of an object pool is damaged; or the first record of a pool that gets another name. */
     for (unsigned is_object = 0; is_object < 2; is_object++) {
         target_open(POOL_PLAIN);
@@ -255,9 +247,8 @@ static void damage_does_not_keep_intact_records_from_the_pool_of_the_client(void
     }
 }
 
-static void a_timeout_is_no_reason_to_advise_the_creation_of_a_pool(void **state)
+static void a_timeout_is_no_reason_to_advise_the_creation_of_a_pool(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     target_add_pool("p", POOL_PLAIN);
     target.own_pool = "p";

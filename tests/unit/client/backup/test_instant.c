@@ -74,9 +74,8 @@ static struct config change_to(uint32_t index, const char *hosts, const char *kn
     return config;
 }
 
-static void a_fetch_needs_a_quorum_of_the_current_and_of_the_pending_configuration(void **state)
+static void a_fetch_needs_a_quorum_of_the_current_and_of_the_pending_configuration(void **)
 {
-    (void)state;
     for (unsigned silent = 0; silent < 32; silent++) {
         open_stage();
         stage.backup.timeout_ms = 600;
@@ -90,9 +89,8 @@ static void a_fetch_needs_a_quorum_of_the_current_and_of_the_pending_configurati
     }
 }
 
-static void during_a_change_a_fetch_waits_for_a_write_that_only_the_slow_new_members_have(void **state)
+static void during_a_change_a_fetch_waits_for_a_write_that_only_the_slow_new_members_have(void **)
 {
-    (void)state;
     open_stage();
     change_to(1, "345", "012", LINK_PENDING);
     stage.hosts[3].delay_ns = stage.hosts[4].delay_ns = 30 * MS;
@@ -110,9 +108,8 @@ static void write_on_old_members_late(unsigned host, struct reply *reply)
         put_on("012", "a=1");
 }
 
-static void after_news_of_a_configuration_all_hosts_answer_again(void **state)
+static void after_news_of_a_configuration_all_hosts_answer_again(void **)
 {
-    (void)state;
     open_stage();
     change_to(1, "345", "012", LINK_PENDING);
     stage.hosts[3].delay_ns = 0;
@@ -120,9 +117,8 @@ static void after_news_of_a_configuration_all_hosts_answer_again(void **state)
     assert_true(fetch() == AREG_OK && has_hint('a'));
 }
 
-static void a_fetch_waits_for_no_host_beyond_a_quorum(void **state)
+static void a_fetch_waits_for_no_host_beyond_a_quorum(void **)
 {
-    (void)state;
     open_stage();
     stage.hosts[1].is_silent = true;
     stage_do("a=1 b=1 c=1 d=1 z=1");
@@ -133,9 +129,8 @@ static void a_fetch_waits_for_no_host_beyond_a_quorum(void **state)
     assert_true(follower_config_index(&follower, 1) == -1 && follower_config_index(&follower, 2) == -1);
 }
 
-static void a_finalized_configuration_replaces_the_old_members_and_their_hints(void **state)
+static void a_finalized_configuration_replaces_the_old_members_and_their_hints(void **)
 {
-    (void)state;
     open_stage();
     const struct config next = change_to(70000, "345", "012", LINK_FINALIZED);
     put_on("345", "a=1");
@@ -155,9 +150,8 @@ static void a_finalized_configuration_replaces_the_old_members_and_their_hints(v
     assert_true(fetch() == AREG_OK && follower.change_count == 2 && stage.hosts[0].watch_count == old_count);
 }
 
-static void a_change_that_ends_keeps_the_reports_on_its_configuration_and_a_later_pending_one(void **state)
+static void a_change_that_ends_keeps_the_reports_on_its_configuration_and_a_later_pending_one(void **)
 {
-    (void)state;
     open_stage();
     const struct config next = change_to(1, "123", "012", LINK_PENDING);
     assert_int_equal(fetch(), AREG_OK);
@@ -171,17 +165,15 @@ static void a_change_that_ends_keeps_the_reports_on_its_configuration_and_a_late
     assert_true(fetch() == AREG_OK && has_hint('a'));
 }
 
-static void a_pending_configuration_counts_only_after_its_predecessor_is_known(void **state)
+static void a_pending_configuration_counts_only_after_its_predecessor_is_known(void **)
 {
-    (void)state;
     open_stage();
     change_to(2, "012", "012", LINK_PENDING);
     assert_int_equal(fetch(), AREG_EUNAVAIL);
 }
 
-static void a_pending_configuration_is_dropped_when_a_later_one_is_finalized(void **state)
+static void a_pending_configuration_is_dropped_when_a_later_one_is_finalized(void **)
 {
-    (void)state;
     open_stage();
     change_to(1, "345", "012", LINK_PENDING);
     change_to(2, "012", "012", LINK_FINALIZED);
@@ -195,9 +187,8 @@ static void change_again(unsigned host, struct reply *reply)
         change_to(stage.hosts[1].watch_count + 1, "012", "012", LINK_FINALIZED);
 }
 
-static void the_timeout_of_a_fetch_begins_anew_with_each_configuration(void **state)
+static void the_timeout_of_a_fetch_begins_anew_with_each_configuration(void **)
 {
-    (void)state;
     open_stage();
     stage.backup.timeout_ms = 600;
     stage.page_count = 8;
@@ -208,9 +199,8 @@ static void the_timeout_of_a_fetch_begins_anew_with_each_configuration(void **st
     assert_true(fetch() == AREG_OK && follower_config_index(&follower, 0) == 6);
 }
 
-static void a_fetch_fails_after_too_many_hosts(void **state)
+static void a_fetch_fails_after_too_many_hosts(void **)
 {
-    (void)state;
     enum { COUNT = 2 * HOST_COUNT_MAX / STAGE_HOST_COUNT + 1 };
     static uint8_t encoded[COUNT][CONFIG_ENCODED_BYTES_MAX];
     open_stage();
@@ -225,9 +215,8 @@ static void a_fetch_fails_after_too_many_hosts(void **state)
     assert_contains(stage.backup.report.detail, "too many hosts have come and gone");
 }
 
-static void if_the_members_have_left_the_engine_is_asked_for_their_successors(void **state)
+static void if_the_members_have_left_the_engine_is_asked_for_their_successors(void **)
 {
-    (void)state;
     open_stage();
     assert_int_equal(fetch(), AREG_OK);
     stage.configs[0] = change_to(5, "345", "", LINK_FINALIZED);
@@ -240,9 +229,8 @@ static void if_the_members_have_left_the_engine_is_asked_for_their_successors(vo
     assert_int_equal(stage.probe_count, 4);
 }
 
-static void a_member_that_has_moved_is_asked_at_its_new_address(void **state)
+static void a_member_that_has_moved_is_asked_at_its_new_address(void **)
 {
-    (void)state;
     for (unsigned has_new_address = 0; has_new_address < 2; has_new_address++) {
         open_stage();
         struct config next = stage_config(0, 1, "3");
@@ -259,9 +247,8 @@ static void a_member_that_has_moved_is_asked_at_its_new_address(void **state)
     }
 }
 
-static void a_member_counts_only_after_a_whole_listing_of_this_configuration(void **state)
+static void a_member_counts_only_after_a_whole_listing_of_this_configuration(void **)
 {
-    (void)state;
     enum { NO_LISTING, OTHER_CONFIG, GAP, OTHER_HOST, RESTART, FAULT_COUNT };
     for (unsigned i = 0; i < 2 * FAULT_COUNT; i++) {
         const unsigned fault = i / 2;
@@ -289,9 +276,8 @@ static void a_member_counts_only_after_a_whole_listing_of_this_configuration(voi
     }
 }
 
-static void a_slow_member_gets_longer_and_longer_to_stand_in_for_one_that_cannot_report(void **state)
+static void a_slow_member_gets_longer_and_longer_to_stand_in_for_one_that_cannot_report(void **)
 {
-    (void)state;
     open_stage();
     stage.hosts[0].hints[0].has_gap = true;
     stage.hosts[2].delay_ns = 300 * MS;
@@ -299,9 +285,8 @@ static void a_slow_member_gets_longer_and_longer_to_stand_in_for_one_that_cannot
     assert_in_range(stage.hosts[0].watch_count, 2, 5);
 }
 
-static void a_long_listing_takes_several_runs_and_any_time(void **state)
+static void a_long_listing_takes_several_runs_and_any_time(void **)
 {
-    (void)state;
     open_stage();
     stage.page_count = 1;
     for (unsigned i = 0; i < 3; i++)
@@ -313,9 +298,8 @@ static void a_long_listing_takes_several_runs_and_any_time(void **state)
     assert_true(follower.direct.request_count <= 3 + 128 + 3);
 }
 
-static void a_fetch_ends_if_listings_keep_restarting(void **state)
+static void a_fetch_ends_if_listings_keep_restarting(void **)
 {
-    (void)state;
     open_stage();
     stage_do("a=1 b=1 c=1 d=1");
     for (unsigned round = 0; round < 8; round++) {
@@ -340,9 +324,8 @@ static void name_another_shard(unsigned host, struct reply *reply)
     buffer_at(reply->payload.owner)[2] += host == 1 ? 2 : 0;
 }
 
-static void a_fetch_that_fails_names_the_reason(void **state)
+static void a_fetch_that_fails_names_the_reason(void **)
 {
-    (void)state;
     static const struct {
         enum reply_status status;
         enum areg_error error;
@@ -373,9 +356,8 @@ static void a_fetch_that_fails_names_the_reason(void **state)
     }
 }
 
-static void a_partial_export_stops_following_a_shard_without_a_quorum(void **state)
+static void a_partial_export_stops_following_a_shard_without_a_quorum(void **)
 {
-    (void)state;
     open_stage();
     stage.configs[1] = stage_config(1, 0, "345");
     stage.backup.is_partial = true;
@@ -394,9 +376,8 @@ static void a_partial_export_stops_following_a_shard_without_a_quorum(void **sta
 
 /* ---------------------------------------------------------------- instants */
 
-static void a_quiet_pool_is_read_once_and_without_a_pause(void **state)
+static void a_quiet_pool_is_read_once_and_without_a_pause(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_add_pool("d", POOL_DECIDED, 1);
     stage_add_pool("o", POOL_OBJECTS, 1);
@@ -419,9 +400,8 @@ static void a_quiet_pool_is_read_once_and_without_a_pause(void **state)
     assert_file(CONSISTENT(.prefix = "b"), "b= t:b=4", "");
 }
 
-static void what_changes_while_the_keys_are_read_is_read_again(void **state)
+static void what_changes_while_the_keys_are_read_is_read_again(void **)
 {
-    (void)state;
     static const struct {
         const char *changes;
         const char *file;
@@ -443,9 +423,8 @@ static void what_changes_while_the_keys_are_read_is_read_again(void **state)
     }
 }
 
-static void every_change_before_the_last_check_or_the_fetch_of_a_value_is_seen(void **state)
+static void every_change_before_the_last_check_or_the_fetch_of_a_value_is_seen(void **)
 {
-    (void)state;
     static const char *const changes[] = {"a=5 b=6", "a=5 -b", "a=5 ?b"};
     for (unsigned i = 0; i < 9; i++) {
         const unsigned read_number = 2 + i % 3; /* a check, the fetch of its value, and a check in the pause */
@@ -476,9 +455,8 @@ static void complete_silently(struct stage_key *key)
     }
 }
 
-static void a_key_is_suspect_until_a_read_reaches_its_hint(void **state)
+static void a_key_is_suspect_until_a_read_reaches_its_hint(void **)
 {
-    (void)state;
     static const struct {
         const char *before;
         struct tag hint;
@@ -505,9 +483,8 @@ static void a_key_is_suspect_until_a_read_reaches_its_hint(void **state)
     }
 }
 
-static void an_unreadable_key_is_read_again_after_a_new_hint(void **state)
+static void an_unreadable_key_is_read_again_after_a_new_hint(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("?a b=2 ?c");
     stage_after("b", 1, "b=3");
@@ -527,9 +504,8 @@ static void compact(struct stage_key *key)
                           .kind = WATCH_HINT_KEY, .config_index = 1, .key = TEXT("b"), .tag = stage_key("b")->tag});
 }
 
-static void after_a_change_the_keys_without_a_hint_are_read_again(void **state)
+static void after_a_change_the_keys_without_a_hint_are_read_again(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("a=1 b=2 -c d=4 e=6 z=7");
     stage.on_read = compact;
@@ -538,9 +514,8 @@ static void after_a_change_the_keys_without_a_hint_are_read_again(void **state)
     assert_int_equal(stage_key("b")->stat_count + stage_key("e")->stat_count + stage_key("z")->stat_count, 0);
 }
 
-static void an_incremental_export_reads_only_changed_keys_heads_and_timers(void **state)
+static void an_incremental_export_reads_only_changed_keys_heads_and_timers(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_add_pool("t", POOL_TRANSACTIONAL, 1);
     stage_do("a=one b=2 c=3 -d e=4 f=5 k=@0 l=@1 l/p0 m=@0 t=6 t:a=7");
@@ -561,9 +536,8 @@ static void an_incremental_export_reads_only_changed_keys_heads_and_timers(void 
     assert_int_equal(stage_key("a")->get_count, 1);
 }
 
-static void a_pool_may_have_no_key_or_more_changes_than_the_window(void **state)
+static void a_pool_may_have_no_key_or_more_changes_than_the_window(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage.page_count = 64;
     assert_file(CONSISTENT(0), "", "");
@@ -613,9 +587,8 @@ static void open_busy(unsigned key_count, uint64_t op_ns)
     stage_do("a=0");
 }
 
-static void a_pause_lets_the_check_succeed_and_is_ended_at_once(void **state)
+static void a_pause_lets_the_check_succeed_and_is_ended_at_once(void **)
 {
-    (void)state;
     static const uint64_t op_times_ms[] = {1, 20};
     for (unsigned i = 0; i < 2; i++) {
         open_busy(2, op_times_ms[i] * MS);
@@ -628,18 +601,16 @@ static void a_pause_lets_the_check_succeed_and_is_ended_at_once(void **state)
     }
 }
 
-static void an_export_that_catches_up_with_the_writers_needs_no_pause(void **state)
+static void an_export_that_catches_up_with_the_writers_needs_no_pause(void **)
 {
-    (void)state;
     open_busy(8, 30 * MS);
     writers.drop_count = 1;
     assert_int_equal(CONSISTENT(0)->error, AREG_OK);
     assert_int_equal(stage.pause_count, 0);
 }
 
-static void without_an_instant_the_export_names_busy_keys_after_it_has_rested_between_pauses(void **state)
+static void without_an_instant_the_export_names_busy_keys_after_it_has_rested_between_pauses(void **)
 {
-    (void)state;
     open_busy(4, 100 * MS);
     writers.ignores_pauses = true;
     const struct exported *exported = CONSISTENT(0);
@@ -653,9 +624,8 @@ static void without_an_instant_the_export_names_busy_keys_after_it_has_rested_be
     assert_in_range(exported->spent_ns, 16 * (500 * MS) + 15 * SECOND, 16 * (700 * MS) + 15 * (1500 * MS));
 }
 
-static void a_readers_key_pauses_nobody_and_needs_a_quiet_moment(void **state)
+static void a_readers_key_pauses_nobody_and_needs_a_quiet_moment(void **)
 {
-    (void)state;
     for (unsigned drop_count = 0; drop_count < 2; drop_count++) {
         open_busy(drop_count ? 6 : 1, MS);
         writers.drop_count = drop_count;
@@ -671,9 +641,8 @@ static void a_readers_key_pauses_nobody_and_needs_a_quiet_moment(void **state)
 
 /* ---------------------------------------------------------------- giving up an instant */
 
-static void a_partial_export_goes_on_without_an_instant(void **state)
+static void a_partial_export_goes_on_without_an_instant(void **)
 {
-    (void)state;
     static const enum areg_error errors[] = {AREG_ESTALE, AREG_EUNAVAIL, AREG_EVERSION, AREG_EIO, AREG_EACCES};
     for (unsigned i = 0; i < 5; i++) {
         open_busy(i == 0, 200 * MS);
@@ -696,9 +665,8 @@ static void a_partial_export_goes_on_without_an_instant(void **state)
     }
 }
 
-static void a_partial_export_gives_up_the_instant_if_its_file_would_not_fit_beside_the_spool(void **state)
+static void a_partial_export_gives_up_the_instant_if_its_file_would_not_fit_beside_the_spool(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("-a");
     stage.disk_bytes = 1;
@@ -712,9 +680,8 @@ static void a_partial_export_gives_up_the_instant_if_its_file_would_not_fit_besi
     }
 }
 
-static void a_damaged_spool_fails_the_export(void **state)
+static void a_damaged_spool_fails_the_export(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         stage_open(POOL_TRANSACTIONAL);
         stage_do(i ? "?a" : "a=1");
@@ -729,9 +696,8 @@ static void prepare_change(void)
     stage_after("c", 1, "b=4 d=5");
 }
 
-static void whichever_step_fails_no_file_without_an_instant_is_committed(void **state)
+static void whichever_step_fails_no_file_without_an_instant_is_committed(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage.page_count = 64;
     stage_do("a=1");

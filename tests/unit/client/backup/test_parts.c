@@ -97,9 +97,8 @@ static struct exported *export_sample(bool is_encrypted)
 
 /* ---------------------------------------------------------------- selections */
 
-static void a_prefix_or_keys_select_whole_logs_and_objects(void **state)
+static void a_prefix_or_keys_select_whole_logs_and_objects(void **)
 {
-    (void)state;
     const struct exported *file = export_sample(false);
     const struct areg_key keys[] = {{.key = "b", .key_bytes = 1}, {.key = "al", .key_bytes = 2},
                                     {.key = "b", .key_bytes = 1}, {.key = "a", .key_bytes = 1},
@@ -121,9 +120,8 @@ static void a_prefix_or_keys_select_whole_logs_and_objects(void **state)
     assert_string_equal(SELECT(EXPORT(.prefix = "c"), .key_count = 0), "");
 }
 
-static void a_request_is_checked_at_its_limits(void **state)
+static void a_request_is_checked_at_its_limits(void **)
 {
-    (void)state;
     const struct areg_key keys[] = {{.key = "a", .key_bytes = 1},
                                     {.key_bytes = 1},
                                     {.key = ""},
@@ -152,9 +150,8 @@ static void a_request_is_checked_at_its_limits(void **state)
     assert_true(!begin((struct selection_request){.keys = keys, .key_count = 1}) && stage.backup.error == AREG_ENOMEM);
 }
 
-static void keys_get_the_new_prefix_unless_they_would_be_invalid(void **state)
+static void keys_get_the_new_prefix_unless_they_would_be_invalid(void **)
 {
-    (void)state;
     const struct exported *file = export_sample(false);
     assert_string_equal(SELECT(file, RENAME("a", "xy")), "xy xyb xyc xyl/p0 xyl o:xyo * * o:xyp");
     assert_true(selection_digest(&selection) >> 32 && !stage_outside.problems[0]);
@@ -178,9 +175,8 @@ static void keys_get_the_new_prefix_unless_they_would_be_invalid(void **state)
     assert_true(selection_filter(&selection, &record) && slice_equal(record.key, TEXT("a")));
 }
 
-static void the_imported_prefix_is_the_longest_that_is_known(void **state)
+static void the_imported_prefix_is_the_longest_that_is_known(void **)
 {
-    (void)state;
     const struct areg_key keys[] = {{.key = "abz", .key_bytes = 3}, {.key = "aby", .key_bytes = 3}};
     struct key_copy room = {.bytes = 9};
     stage_open(POOL_PLAIN);
@@ -207,9 +203,8 @@ static bool takes_object(const char *name, bool is_object, const char *new_name)
     return true;
 }
 
-static void a_bucket_is_its_record_and_its_objects(void **state)
+static void a_bucket_is_its_record_and_its_objects(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     assert_true(begin((struct selection_request){.bucket = "one", .is_renamed = true, .to = TEXT("other")}));
     assert_false(takes_object(".buckets/one2", true, "") || takes_object("one2/a", true, "") ||
@@ -220,9 +215,8 @@ static void a_bucket_is_its_record_and_its_objects(void **state)
     assert_string_equal(stage.backup.report.detail, "FILE has no bucket one");
 }
 
-static void encrypted_values_are_bound_anew_to_their_new_keys(void **state)
+static void encrypted_values_are_bound_anew_to_their_new_keys(void **)
 {
-    (void)state;
     static const char renamed[] = "x$ xb$ xc xl/p0$ xl$ o:xo$ *$ *$ o:xp$";
     struct exported *file = export_sample(true);
     assert_string_equal(SELECT(file, .prefix = TEXT("b")), "b$ o:b$ *$");
@@ -282,9 +276,8 @@ static void assert_stored(struct slice key, const char *value)
     access_clear(&access);
 }
 
-static void the_spool_is_compacted_when_more_than_a_fifth_is_stale(void **state)
+static void the_spool_is_compacted_when_more_than_a_fifth_is_stale(void **)
 {
-    (void)state;
     open_snapshot(0);
     store(TEXT("c"), 1, "cc");
     store(TEXT("b"), 1, "bb");
@@ -307,9 +300,8 @@ static void the_spool_is_compacted_when_more_than_a_fifth_is_stale(void **state)
     snapshot_clear(&snapshot);
 }
 
-static void values_may_lie_beyond_4_gib_in_the_spool(void **state)
+static void values_may_lie_beyond_4_gib_in_the_spool(void **)
 {
-    (void)state;
     open_snapshot(UINT64_C(5) << 32);
     store(TEXT("a"), 1, "one");
     store(TEXT("b"), 1, "two");
@@ -317,9 +309,8 @@ static void values_may_lie_beyond_4_gib_in_the_spool(void **state)
     snapshot_clear(&snapshot);
 }
 
-static void an_unchanged_value_is_left_to_the_cluster_and_an_unread_key_is_absent(void **state)
+static void an_unchanged_value_is_left_to_the_cluster_and_an_unread_key_is_absent(void **)
 {
-    (void)state;
     struct access access = {.end_ns = 1};
     open_snapshot(0);
     assert_true(snapshot_answer(&snapshot, CLIENT_GET, TEXT("a"), &access) && access.error == AREG_ENOTFOUND);
@@ -334,9 +325,8 @@ static void an_unchanged_value_is_left_to_the_cluster_and_an_unread_key_is_absen
     snapshot_clear(&snapshot);
 }
 
-static void a_stored_outcome_replaces_another_one_with_the_same_tag(void **state)
+static void a_stored_outcome_replaces_another_one_with_the_same_tag(void **)
 {
-    (void)state;
     struct access access = {0};
     open_snapshot(0);
     struct snapshot_key *key = snapshot_take(&snapshot, TEXT("a"));
@@ -354,9 +344,8 @@ static void a_stored_outcome_replaces_another_one_with_the_same_tag(void **state
     snapshot_clear(&snapshot);
 }
 
-static void a_listing_of_the_snapshot_skips_its_start_and_keys_that_were_never_written(void **state)
+static void a_listing_of_the_snapshot_skips_its_start_and_keys_that_were_never_written(void **)
 {
-    (void)state;
     struct listed_key listed;
     open_snapshot(0);
     store(TEXT("a"), 1, "");
@@ -377,9 +366,8 @@ static struct slice long_key(unsigned number, struct key_copy *key)
     return key_copy_slice(key);
 }
 
-static void a_listing_of_the_snapshot_has_exactly_the_keys_of_its_prefix_after_a_key(void **state)
+static void a_listing_of_the_snapshot_has_exactly_the_keys_of_its_prefix_after_a_key(void **)
 {
-    (void)state;
     enum { COUNT = 300 };
     struct key_copy key;
     open_snapshot(0);
@@ -405,9 +393,8 @@ static void a_listing_of_the_snapshot_has_exactly_the_keys_of_its_prefix_after_a
 
 /* ---------------------------------------------------------------- the keys, sizes and tables of logs */
 
-static void only_the_canonical_key_of_a_part_or_a_record_is_that_of_an_inner_register(void **state)
+static void only_the_canonical_key_of_a_part_or_a_record_is_that_of_an_inner_register(void **)
 {
-    (void)state;
     const struct slice others[] = {
         TEXT("l"),
         TEXT("l\0"),
@@ -444,9 +431,8 @@ static void only_the_canonical_key_of_a_part_or_a_record_is_that_of_an_inner_reg
                  is_below_name(TEXT("m\0"), TEXT("l")));
 }
 
-static void a_value_may_be_an_encrypted_part_unless_its_size_or_its_mark_excludes_that(void **state)
+static void a_value_may_be_an_encrypted_part_unless_its_size_or_its_mark_excludes_that(void **)
 {
-    (void)state;
     enum { PART_BYTES_MAX = LOG_PART_BYTES + 2 * AREG_LOG_BATCH_MAX * LOG_INLINE_BYTES_MAX };
     static const size_t sizes[] = {LOG_HEADER_BYTES - 1, LOG_HEADER_BYTES, PART_BYTES_MAX, PART_BYTES_MAX + 1};
     for (unsigned i = 0; i < 4; i++)
@@ -468,9 +454,8 @@ static void a_value_may_be_an_encrypted_part_unless_its_size_or_its_mark_exclude
                  head_is_base((struct slice){0}, (struct export_base){0}));
 }
 
-static void rows_that_were_added_twice_are_merged_into_their_later_states(void **state)
+static void rows_that_were_added_twice_are_merged_into_their_later_states(void **)
 {
-    (void)state;
     stage_open(POOL_DECIDED);
     for (unsigned i = 0; i < 81; i++) {
         struct inner_table table = {0};
@@ -489,9 +474,8 @@ static void rows_that_were_added_twice_are_merged_into_their_later_states(void *
     }
 }
 
-static void a_listed_row_has_its_size_but_an_absent_register_gets_none(void **state)
+static void a_listed_row_has_its_size_but_an_absent_register_gets_none(void **)
 {
-    (void)state;
     stage_open(POOL_TRANSACTIONAL);
     stage_do("l/r1=one -l/r2 -l/r3 l/r4=four l/x=1");
     stage_key("l/r3")->tag.w = stage_key("l/r4")->tag.w = 0;
@@ -514,9 +498,8 @@ static enum areg_error fail_wide_listings(struct slice prefix)
     return prefix.bytes == 0 ? page_error : AREG_OK;
 }
 
-static void the_finder_answers_for_many_names_with_one_listing_if_it_can(void **state)
+static void the_finder_answers_for_many_names_with_one_listing_if_it_can(void **)
 {
-    (void)state;
     static const struct {
         const char *name;
         bool is_log;
@@ -552,9 +535,8 @@ static void the_finder_answers_for_many_names_with_one_listing_if_it_can(void **
     }
 }
 
-static void the_finder_fails_only_if_the_names_own_listing_fails(void **state)
+static void the_finder_fails_only_if_the_names_own_listing_fails(void **)
 {
-    (void)state;
     static const enum areg_error errors[] = {AREG_EACCES, AREG_EUNAVAIL, AREG_ECANCELED, AREG_EINVAL};
     for (unsigned i = 0; i < 4; i++) {
         struct log_finder finder = {0};
@@ -569,9 +551,8 @@ static void the_finder_fails_only_if_the_names_own_listing_fails(void **state)
 
 /* ---------------------------------------------------------------- what export and import share */
 
-static void the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat(void **state)
+static void the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat(void **)
 {
-    (void)state;
     static const struct {
         struct access access;
         enum areg_error error;
@@ -593,9 +574,8 @@ static void the_first_failure_stays_and_an_unknown_outcome_is_safe_to_repeat(voi
     assert_string_equal(access_why(&(struct access){.error = AREG_EUNAVAIL}), "no quorum of hosts answered in time");
 }
 
-static void a_key_is_out_of_reach_without_a_pool_or_outside_the_clients_prefixes(void **state)
+static void a_key_is_out_of_reach_without_a_pool_or_outside_the_clients_prefixes(void **)
 {
-    (void)state;
     static const enum areg_error errors[] = {AREG_EINVAL, AREG_EACCES, AREG_EUNAVAIL};
     struct access access = {0};
     stage_open(POOL_PLAIN);
@@ -611,9 +591,8 @@ static void a_key_is_out_of_reach_without_a_pool_or_outside_the_clients_prefixes
     assert_false(access_is_out_of_reach(&(struct access){.denial = DENIAL_PREFIX}));
 }
 
-static void an_operation_has_the_calls_timeout_unless_it_has_its_own(void **state)
+static void an_operation_has_the_calls_timeout_unless_it_has_its_own(void **)
 {
-    (void)state;
     struct access access = {0};
     stage_open(POOL_PLAIN);
     stage.map->next_pool_number = POOL_NUMBER_MAX;
@@ -634,9 +613,8 @@ static void an_operation_has_the_calls_timeout_unless_it_has_its_own(void **stat
     access_clear(&access);
 }
 
-static void a_read_in_a_missing_shard_fails_at_once_unless_it_names_its_own_shard(void **state)
+static void a_read_in_a_missing_shard_fails_at_once_unless_it_names_its_own_shard(void **)
 {
-    (void)state;
     struct access access = {0};
     stage_open(POOL_PLAIN);
     stage_do("#1");
@@ -654,9 +632,8 @@ static void a_read_in_a_missing_shard_fails_at_once_unless_it_names_its_own_shar
     assert_true(stage.last_op.is_in_shard && stage.last_op.shard == 0);
 }
 
-static void a_read_inherits_nothing_from_the_former_one_in_its_place_of_the_window(void **state)
+static void a_read_inherits_nothing_from_the_former_one_in_its_place_of_the_window(void **)
 {
-    (void)state;
     static struct reads reads;
     const struct listed_key listed = {.key = TEXT("a"), .has_size = true, .value_bytes = 1};
     stage_open(POOL_PLAIN);
@@ -675,9 +652,8 @@ static void a_read_inherits_nothing_from_the_former_one_in_its_place_of_the_wind
     }
 }
 
-static void a_key_without_a_pool_needs_no_probe_and_names_no_pool(void **state)
+static void a_key_without_a_pool_needs_no_probe_and_names_no_pool(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     strcpy(stage.cluster.pools[0].prefix, "a");
     backup_problem(&stage.backup, problem_of_key(AREG_PROBLEM_DAMAGED, TEXT("a")), "text");
@@ -695,9 +671,8 @@ static void a_key_without_a_pool_needs_no_probe_and_names_no_pool(void **state)
     assert_false(backup_probe(&stage.backup, TEXT("a")));
 }
 
-static void a_suggested_command_gets_its_pool_if_the_text_has_room(void **state)
+static void a_suggested_command_gets_its_pool_if_the_text_has_room(void **)
 {
-    (void)state;
     stage_open(POOL_PLAIN);
     stage.backup.pool = stage_add_pool("p", POOL_PLAIN, 1)->pool;
     const int room_bytes = sizeof stage.backup.report.detail - sizeof "in pool p: areg del --pool p";
@@ -711,9 +686,8 @@ static void a_suggested_command_gets_its_pool_if_the_text_has_room(void **state)
     assert_string_equal(stage_outside.details, "areg del\n");
 }
 
-static void the_prefix_of_objects_is_cut_where_no_name_can_match(void **state)
+static void the_prefix_of_objects_is_cut_where_no_name_can_match(void **)
 {
-    (void)state;
     struct key_copy room;
     const struct pool objects = {.kind = POOL_OBJECTS};
     assert_int_equal(backup_key_prefix(&objects, filling(AREG_KEY_BYTES_MAX), &room).bytes, AREG_NAME_BYTES_MAX + 2);
@@ -721,9 +695,8 @@ static void the_prefix_of_objects_is_cut_where_no_name_can_match(void **state)
     assert_true(slice_equal(shown_key(TEXT("x-no-name"), true), TEXT("x-no-name")));
 }
 
-static void deletions_inside_logs_and_in_the_journal_are_no_news(void **state)
+static void deletions_inside_logs_and_in_the_journal_are_no_news(void **)
 {
-    (void)state;
     static const struct {
         const char *word;
         uint32_t flags;

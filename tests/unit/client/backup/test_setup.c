@@ -99,16 +99,14 @@ enum areg_error __wrap_settings_register_read_copies(const struct settings_regis
 
 static struct cluster_setup setup;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     target_open(POOL_PLAIN);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     setup_fini(&setup);
     cluster_settings_fini(&world.settings);
     memset(&world, 0, sizeof world);
@@ -140,9 +138,8 @@ static bool take(bool is_secure)
     return encoded.bytes > 0;
 }
 
-static void the_set_up_has_the_present_form_of_each_ready_pool(void **state)
+static void the_set_up_has_the_present_form_of_each_ready_pool(void **)
 {
-    (void)state;
     target_add_file_pool("b", "b/", POOL_DECIDED);
     target_add_pool("o", POOL_OBJECTS);
     target_add_pool("gone", POOL_PLAIN);
@@ -181,9 +178,8 @@ static void the_set_up_has_the_present_form_of_each_ready_pool(void **state)
     assert_int_equal(target.backup.error, AREG_EVERSION);
 }
 
-static void the_allow_list_is_the_merge_of_all_answers_and_needs_a_majority(void **state)
+static void the_allow_list_is_the_merge_of_all_answers_and_needs_a_majority(void **)
 {
-    (void)state;
     static const struct {
         const char *hosts;
         int key_count; /* -1: there is no set-up */
@@ -216,9 +212,8 @@ static void the_allow_list_is_the_merge_of_all_answers_and_needs_a_majority(void
     assert_int_equal(target.backup.error, AREG_ENOMEM);
 }
 
-static void without_a_map_the_members_are_asked_for_the_list(void **state)
+static void without_a_map_the_members_are_asked_for_the_list(void **)
 {
-    (void)state;
     world.hosts = "aaa";
     world.has_config = true;
     world.config = (struct config){.member_count = 2, .members = {{.address = "new1"}, {.address = "new2"}}};
@@ -266,9 +261,8 @@ static enum areg_error decode(struct crafted crafted)
     return setup_decode(slice_borrow(bytes, writer.used_bytes), &setup);
 }
 
-static void a_malformed_set_up_is_refused(void **state)
+static void a_malformed_set_up_is_refused(void **)
 {
-    (void)state;
     static const struct crafted wrong[] = {
         {"no/name", "repl:3", "plain", 1, 1, NULL, NULL}, {"p", "nonsense", "plain", 1, 1, NULL, NULL},
         {"p", "repl:3", "other", 1, 1, NULL, NULL},       {"p", "repl:3", "plain", 0, 1, NULL, NULL},
@@ -319,9 +313,8 @@ static void import_with_pools(uint64_t id, uint64_t flags)
     assert_int_equal(import_file(flags), AREG_OK);
 }
 
-static void the_settings_count_before_the_journal(void **state)
+static void the_settings_count_before_the_journal(void **)
 {
-    (void)state;
     target_add_pool("o", POOL_OBJECTS);
     target_add_pool("p", POOL_PLAIN);
     assert_state(state_in(target_begin(), ""), 0, false, 0);
@@ -348,9 +341,8 @@ static void the_settings_count_before_the_journal(void **state)
     assert_int_equal(target.backup.error, AREG_OK);
 }
 
-static void the_copies_of_the_settings_stand_in_only_for_an_unavailable_register(void **state)
+static void the_copies_of_the_settings_stand_in_only_for_an_unavailable_register(void **)
 {
-    (void)state;
     static const struct {
         bool has_map, misses_map;
         enum areg_error register_error, copies_error, error;
@@ -380,9 +372,8 @@ static void the_copies_of_the_settings_stand_in_only_for_an_unavailable_register
     }
 }
 
-static void open_imports_are_abandoned_in_all_pools_and_in_the_cluster_file_last(void **state)
+static void open_imports_are_abandoned_in_all_pools_and_in_the_cluster_file_last(void **)
 {
-    (void)state;
     target_add_pool("o", POOL_OBJECTS);
     target_add_pool("p", POOL_PLAIN);
     target_add_pool("q", POOL_PLAIN);

@@ -97,9 +97,8 @@ static void carry_out(const struct client_op *op, struct client_done *done)
     done->tag = cell->tag;
 }
 
-static int reset(void **state)
+static int reset(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < world.cell_count; i++) {
         slice_unref(&cells[i].key);
         slice_unref(&cells[i].value);
@@ -252,9 +251,8 @@ static void each_job_is_finished_once_despite_unknown_outcomes(void **state)
     }
 }
 
-static void a_dead_or_released_job_keeps_neither_space_nor_other_jobs(void **state)
+static void a_dead_or_released_job_keeps_neither_space_nor_other_jobs(void **)
 {
-    (void)state;
     push_all();
     assert_int_equal(RUN(AREG_CALL_QUEUE_TAKE)->error, AREG_OK);
     unsigned finish_count = 0;
@@ -272,9 +270,8 @@ static void a_dead_or_released_job_keeps_neither_space_nor_other_jobs(void **sta
     assert_int_equal(drain(AREG_ENOTFOUND), 1);
 }
 
-static void a_backlog_is_drained_without_any_write_that_grows(void **state)
+static void a_backlog_is_drained_without_any_write_that_grows(void **)
 {
-    (void)state;
     push_all();
     world.is_full = true;
     const uint64_t wall_ms = world.time.wall_ms;
@@ -291,9 +288,8 @@ static void a_backlog_is_drained_without_any_write_that_grows(void **state)
     assert_int_equal(value_count(), 1);
 }
 
-static void lost_jobs_stop_the_queue_until_they_are_dropped(void **state)
+static void lost_jobs_stop_the_queue_until_they_are_dropped(void **)
 {
-    (void)state;
     push_all();
     assert_int_equal(RUN(AREG_CALL_QUEUE_DROP, .id = 0)->error, AREG_ENOTFOUND);
     unsigned lost_count = 0;
@@ -310,9 +306,8 @@ static void lost_jobs_stop_the_queue_until_they_are_dropped(void **state)
     assert_int_equal(RUN(AREG_CALL_QUEUE_COUNT)->waiting_count, 0);
 }
 
-static void a_listing_goes_on_behind_workers_that_overtake_it(void **state)
+static void a_listing_goes_on_behind_workers_that_overtake_it(void **)
 {
-    (void)state;
     push_all();
     struct machine lister = {0};
     begin(&lister, (struct areg_call_request){.kind = AREG_CALL_QUEUE_LIST});
@@ -336,9 +331,8 @@ static void a_listing_goes_on_behind_workers_that_overtake_it(void **state)
     machine_fini(&lister);
 }
 
-static void a_delete_that_is_repeated_after_failures_leaves_nothing(void **state)
+static void a_delete_that_is_repeated_after_failures_leaves_nothing(void **)
 {
-    (void)state;
     push_all();
     world.has_faults = world.is_full = true;
     while (RUN(AREG_CALL_QUEUE_DELETE)->error != AREG_OK)

@@ -86,9 +86,8 @@ static void list_from(struct random_source *random, unsigned first, uint32_t kep
     byte_order_fini(&order);
 }
 
-static void each_key_comes_once_and_in_order_from_any_start(void **state)
+static void each_key_comes_once_and_in_order_from_any_start(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 300; run++) {
         draw_keys(&random);

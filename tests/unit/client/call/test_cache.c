@@ -29,9 +29,8 @@ static void take(struct cache *cache, struct cache_sighting sighting)
     assert_true(cache->used_bytes <= cache->bytes_max);
 }
 
-static void the_least_recently_used_value_is_evicted(void **state)
+static void the_least_recently_used_value_is_evicted(void **)
 {
-    (void)state;
     struct cache cache = {.bytes_max = ROOM_BYTES};
     for (unsigned i = 0; i < 1000; i++)
         take(&cache, sighting_of(i, 1, 1));
@@ -46,9 +45,8 @@ static void the_least_recently_used_value_is_evicted(void **state)
     cache_clear(&cache);
 }
 
-static void a_value_is_shared_unless_it_is_a_small_part_of_its_buffer(void **state)
+static void a_value_is_shared_unless_it_is_a_small_part_of_its_buffer(void **)
 {
-    (void)state;
     struct cache cache = {.bytes_max = ROOM_BYTES};
     struct buffer *buffer = buffer_create(VALUE_BYTES);
     memset(buffer_at(buffer), 7, VALUE_BYTES);
@@ -62,9 +60,8 @@ static void a_value_is_shared_unless_it_is_a_small_part_of_its_buffer(void **sta
     cache_clear(&cache);
 }
 
-static void a_smaller_tag_counts_only_after_a_restore(void **state)
+static void a_smaller_tag_counts_only_after_a_restore(void **)
 {
-    (void)state;
     struct cache cache = {.bytes_max = ROOM_BYTES};
     take(&cache, sighting_of(0, 5, 100));
     take(&cache, sighting_of(0, 4, 105));
@@ -77,9 +74,8 @@ static void a_smaller_tag_counts_only_after_a_restore(void **state)
     cache_clear(&cache);
 }
 
-static void a_hit_is_younger_than_max_age(void **state)
+static void a_hit_is_younger_than_max_age(void **)
 {
-    (void)state;
     struct cache cache = {.bytes_max = ROOM_BYTES};
     struct session session;
     take(&cache, sighting_of(0, 1, 100));
@@ -89,9 +85,8 @@ static void a_hit_is_younger_than_max_age(void **state)
     cache_clear(&cache);
 }
 
-static void a_key_that_the_token_has_no_room_for_is_not_forgotten(void **state)
+static void a_key_that_the_token_has_no_room_for_is_not_forgotten(void **)
 {
-    (void)state;
     struct cache none = {0};
     struct cache next = {.bytes_max = ROOM_BYTES};
     struct session writer;
@@ -111,9 +106,8 @@ static void a_key_that_the_token_has_no_room_for_is_not_forgotten(void **state)
     cache_clear(&next);
 }
 
-static void a_changed_or_shortened_token_is_refused(void **state)
+static void a_changed_or_shortened_token_is_refused(void **)
 {
-    (void)state;
     struct cache none = {0};
     struct session session;
     char token[AREG_SESSION_TEXT_BYTES];

@@ -216,9 +216,8 @@ static void assert_position(const struct machine *machine, uint64_t position)
     assert_int_equal(machine->result.position, position);
 }
 
-static int reset(void **state)
+static int reset(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < world.call_count; i++)
         machine_fini(&world.calls[i]);
     for (unsigned i = 0; i < world.cell_count; i++) {
@@ -240,9 +239,8 @@ static int prepare(void **state)
 
 /* ---------------------------------------------------------------- counters */
 
-static void increments_are_one_write_and_each_has_its_own_sum(void **state)
+static void increments_are_one_write_and_each_has_its_own_sum(void **)
 {
-    (void)state;
     store_text("5");
     struct machine *calls[] = {ADD(1), ADD(10), ADD(-3)};
     assert_int_equal(run_all(), 1);
@@ -253,9 +251,8 @@ static void increments_are_one_write_and_each_has_its_own_sum(void **state)
     assert_int_equal(world.ended_count, 2);
 }
 
-static void a_write_has_a_limited_number_of_followers(void **state)
+static void a_write_has_a_limited_number_of_followers(void **)
 {
-    (void)state;
     for (unsigned i = 0; i <= COMBINE_FOLLOWER_COUNT_MAX; i++)
         ADD(1);
     assert_int_equal(run_all(), 1);
@@ -264,9 +261,8 @@ static void a_write_has_a_limited_number_of_followers(void **state)
     assert_int_equal(run_all(), 2);
 }
 
-static void a_refusal_is_of_one_call_and_rests_on_its_own_read(void **state)
+static void a_refusal_is_of_one_call_and_rests_on_its_own_read(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1), ADD(INT64_MAX), ADD(1), ADD(1)};
     assert_int_equal(run_all(), 2);
     assert_ended(calls[1], AREG_EINVAL);
@@ -281,9 +277,8 @@ static void a_refusal_is_of_one_call_and_rests_on_its_own_read(void **state)
     assert_sum(large, INT64_MAX - 4);
 }
 
-static void a_conflict_keeps_the_order_and_counts_nothing_twice(void **state)
+static void a_conflict_keeps_the_order_and_counts_nothing_twice(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1), ADD(1), ADD(1)};
     run_until_put();
     store_text("100");
@@ -292,9 +287,8 @@ static void a_conflict_keeps_the_order_and_counts_nothing_twice(void **state)
         assert_sum(calls[i], 101 + i);
 }
 
-static void an_unknown_outcome_ends_all_increments(void **state)
+static void an_unknown_outcome_ends_all_increments(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1), ADD(1)};
     run_until_put();
     answer(AREG_EMAYBE);
@@ -303,9 +297,8 @@ static void an_unknown_outcome_ends_all_increments(void **state)
     assert_int_equal(calls[1]->result.sum, 0);
 }
 
-static void only_calls_of_one_kind_and_one_ttl_combine(void **state)
+static void only_calls_of_one_kind_and_one_ttl_combine(void **)
 {
-    (void)state;
     ADD(1, .ttl_ms = 7);
     ADD(1, .ttl_ms = 7);
     ADD(1);
@@ -319,9 +312,8 @@ static void only_calls_of_one_kind_and_one_ttl_combine(void **state)
     assert_text("3");
 }
 
-static void after_full_hosts_each_call_tries_alone(void **state)
+static void after_full_hosts_each_call_tries_alone(void **)
 {
-    (void)state;
     store_text("7");
     struct machine *calls[] = {ADD(1), ADD(1), ADD(1)};
     run_until_put();
@@ -340,9 +332,8 @@ static void after_full_hosts_each_call_tries_alone(void **state)
 
 /* ---------------------------------------------------------------- calls that leave */
 
-static void a_canceled_call_leaves_the_write_to_the_others(void **state)
+static void a_canceled_call_leaves_the_write_to_the_others(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1), ADD(1), ADD(1), ADD(1), ADD(1), ADD(1)};
     cancel(calls[5]);
     assert_ended(calls[5], AREG_ECANCELED);
@@ -358,9 +349,8 @@ static void a_canceled_call_leaves_the_write_to_the_others(void **state)
     assert_sum(calls[4], 5);
 }
 
-static void an_heir_tries_again_without_the_calls_that_have_left(void **state)
+static void an_heir_tries_again_without_the_calls_that_have_left(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1000), ADD(1), ADD(1)};
     run_until_put();
     machine_abort(calls[0], world.time);
@@ -371,9 +361,8 @@ static void an_heir_tries_again_without_the_calls_that_have_left(void **state)
     assert_sum(calls[2], 12);
 }
 
-static void the_last_call_to_leave_cancels_the_write(void **state)
+static void the_last_call_to_leave_cancels_the_write(void **)
 {
-    (void)state;
     for (unsigned last = 0; last < 2; last++) {
         struct machine *calls[] = {ADD(1), ADD(1)};
         run_until_put();
@@ -385,9 +374,8 @@ static void the_last_call_to_leave_cancels_the_write(void **state)
     }
 }
 
-static void each_call_keeps_its_own_deadline(void **state)
+static void each_call_keeps_its_own_deadline(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1, .timeout_ms = 20), ADD(1, .timeout_ms = 30), ADD(1, .timeout_ms = 90),
                                ADD(1, .timeout_ms = 10)};
     run_until_put();
@@ -406,9 +394,8 @@ static void each_call_keeps_its_own_deadline(void **state)
     assert_sum(calls[2], 3);
 }
 
-static void a_leader_without_followers_ends_the_write_at_its_deadline(void **state)
+static void a_leader_without_followers_ends_the_write_at_its_deadline(void **)
 {
-    (void)state;
     struct machine *calls[] = {ADD(1, .timeout_ms = 10), ADD(1, .timeout_ms = AREG_FOREVER)};
     run_until_put();
     cancel(calls[1]);
@@ -420,9 +407,8 @@ static void a_leader_without_followers_ends_the_write_at_its_deadline(void **sta
     assert_ended(calls[0], AREG_EUNAVAIL);
 }
 
-static void a_call_that_is_late_already_is_not_written(void **state)
+static void a_call_that_is_late_already_is_not_written(void **)
 {
-    (void)state;
     ADD(1);
     const struct machine *late = ADD(1, .timeout_ms = 10);
     pass_ms(10);
@@ -444,9 +430,8 @@ static uint64_t take_and_finish(void)
     return take->result.id;
 }
 
-static void ids_of_combined_pushes_do_not_repeat_after_a_delete(void **state)
+static void ids_of_combined_pushes_do_not_repeat_after_a_delete(void **)
 {
-    (void)state;
     struct machine *calls[] = {PUSH(1), PUSH(2), PUSH(3), PUSH(4), PUSH(5)};
     assert_int_equal(run_all(), 1);
     for (unsigned i = 1; i < 5; i++)
@@ -458,9 +443,8 @@ static void ids_of_combined_pushes_do_not_repeat_after_a_delete(void **state)
     assert_true(next->result.id > calls[4]->result.id);
 }
 
-static void a_full_queue_refuses_only_the_push_that_does_not_fit(void **state)
+static void a_full_queue_refuses_only_the_push_that_does_not_fit(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < AREG_QUEUE_BYTES_MAX / sizeof filler - 1; i++)
         PUSH(sizeof filler);
     const struct machine *large = PUSH(sizeof filler);
@@ -470,9 +454,8 @@ static void a_full_queue_refuses_only_the_push_that_does_not_fit(void **state)
     assert_ended(small, AREG_OK);
 }
 
-static void a_take_neither_leads_nor_follows(void **state)
+static void a_take_neither_leads_nor_follows(void **)
 {
-    (void)state;
     PUSH(1);
     const struct machine *take = BEGIN(AREG_CALL_QUEUE_TAKE, .lease_ms = TIMEOUT_MS);
     PUSH(1);
@@ -480,9 +463,8 @@ static void a_take_neither_leads_nor_follows(void **state)
     assert_ended(take, AREG_OK);
 }
 
-static void a_delay_counts_from_the_write(void **state)
+static void a_delay_counts_from_the_write(void **)
 {
-    (void)state;
     PUSH(1);
     PUSH(1, .delay_ms = 100);
     pass_ms(150);
@@ -491,9 +473,8 @@ static void a_delay_counts_from_the_write(void **state)
     assert_int_equal(count->result.taken_count, 1);
 }
 
-static void a_long_push_behind_a_short_one_begins_the_backlog(void **state)
+static void a_long_push_behind_a_short_one_begins_the_backlog(void **)
 {
-    (void)state;
     struct stored_queue queue;
     PUSH(5000);
     PUSH_LONG(1);
@@ -502,9 +483,8 @@ static void a_long_push_behind_a_short_one_begins_the_backlog(void **state)
     assert_int_equal(queue.backlog.count, 1);
 }
 
-static void pushes_to_a_backlog_combine_and_keep_their_order(void **state)
+static void pushes_to_a_backlog_combine_and_keep_their_order(void **)
 {
-    (void)state;
     enum { JOB_COUNT = 150, LARGE = 100 };
     for (unsigned i = 0; i < JOB_COUNT; i++)
         i % 2 ? PUSH(100) : PUSH_LONG(i == LARGE ? INLINE_BYTES + 1 : 100);
@@ -522,9 +502,8 @@ static void pushes_to_a_backlog_combine_and_keep_their_order(void **state)
 }
 
 /* Another client may have sealed it. */
-static void a_push_behind_a_delayed_one_leaves_a_full_head_as_it_is(void **state)
+static void a_push_behind_a_delayed_one_leaves_a_full_head_as_it_is(void **)
 {
-    (void)state;
     PUSH_LONG(5000);
     for (unsigned i = 0; i <= PART_BYTES / INLINE_BYTES - 1; i++)
         PUSH_LONG(INLINE_BYTES);
@@ -557,9 +536,8 @@ static void assert_record_count(size_t count)
     assert_int_equal(read->result.count, count);
 }
 
-static void appends_are_one_write_and_each_has_its_own_position(void **state)
+static void appends_are_one_write_and_each_has_its_own_position(void **)
 {
-    (void)state;
     struct machine *calls[] = {APPEND(&two), BEGIN(AREG_CALL_LOG_APPEND, .records = ones, .record_count = 2),
                                APPEND(&two)};
     assert_int_equal(run_all(), 1);
@@ -569,9 +547,8 @@ static void appends_are_one_write_and_each_has_its_own_position(void **state)
     assert_record_count(4);
 }
 
-static void a_condition_counts_the_records_of_the_same_write(void **state)
+static void a_condition_counts_the_records_of_the_same_write(void **)
 {
-    (void)state;
     struct machine *calls[] = {APPEND(ones, AFTER(0)),
                                APPEND(&two, AFTER(0), .tag = 2),
                                APPEND(ones, AFTER(2)),
@@ -589,9 +566,8 @@ static void a_condition_counts_the_records_of_the_same_write(void **state)
     assert_record_count(6);
 }
 
-static void a_condition_is_not_decided_by_a_head_that_lacks_its_records(void **state)
+static void a_condition_is_not_decided_by_a_head_that_lacks_its_records(void **)
 {
-    (void)state;
     APPEND(ones);
     APPEND(&two);
     run_all();
@@ -612,9 +588,8 @@ static void a_condition_is_not_decided_by_a_head_that_lacks_its_records(void **s
     assert_ended(foreign, AREG_ESTALE);
 }
 
-static void appends_fill_a_head_to_twice_the_size_of_a_part(void **state)
+static void appends_fill_a_head_to_twice_the_size_of_a_part(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 9; i++)
         APPEND(&medium);
     assert_int_equal(run_all(), 2);
@@ -623,9 +598,8 @@ static void appends_fill_a_head_to_twice_the_size_of_a_part(void **state)
     assert_record_count(9);
 }
 
-static void appends_do_not_follow_into_a_sealed_part(void **state)
+static void appends_do_not_follow_into_a_sealed_part(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 5; i++)
         APPEND(&medium);
     run_all();
@@ -635,9 +609,8 @@ static void appends_do_not_follow_into_a_sealed_part(void **state)
     assert_position(follower, log_position(1, 2));
 }
 
-static void an_append_with_a_large_record_leads_but_does_not_follow(void **state)
+static void an_append_with_a_large_record_leads_but_does_not_follow(void **)
 {
-    (void)state;
     APPEND(&two);
     APPEND(&large);
     APPEND(&two);
@@ -645,9 +618,8 @@ static void an_append_with_a_large_record_leads_but_does_not_follow(void **state
     assert_record_count(3);
 }
 
-static void after_an_unknown_outcome_each_append_looks_for_its_records(void **state)
+static void after_an_unknown_outcome_each_append_looks_for_its_records(void **)
 {
-    (void)state;
     for (unsigned round = 0; round < 2; round++) {
         struct machine *calls[] = {APPEND(&two), APPEND(&two), APPEND(&two)};
         run_until_put();
@@ -661,9 +633,8 @@ static void after_an_unknown_outcome_each_append_looks_for_its_records(void **st
     assert_record_count(6);
 }
 
-static void an_append_finds_its_records_if_the_combined_put_overtakes_its_own(void **state)
+static void an_append_finds_its_records_if_the_combined_put_overtakes_its_own(void **)
 {
-    (void)state;
     APPEND(&two);
     run_all();
     struct machine *calls[] = {APPEND(&two), BEGIN(AREG_CALL_LOG_APPEND, .records = ones, .record_count = 2)};
@@ -680,9 +651,8 @@ static void an_append_finds_its_records_if_the_combined_put_overtakes_its_own(vo
     assert_record_count(4);
 }
 
-static void an_append_forgets_a_combined_put_that_has_lost(void **state)
+static void an_append_forgets_a_combined_put_that_has_lost(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++)
         APPEND(&medium);
     run_all();
@@ -700,9 +670,8 @@ static void an_append_forgets_a_combined_put_that_has_lost(void **state)
     assert_position(follower, log_position(1, 2));
 }
 
-static void a_canceled_append_reports_that_it_may_be_in_the_log(void **state)
+static void a_canceled_append_reports_that_it_may_be_in_the_log(void **)
 {
-    (void)state;
     struct machine *calls[] = {APPEND(&two), APPEND(&two), APPEND(&two), APPEND(&two)};
     run_until_put();
     cancel(calls[1]);

@@ -14,9 +14,8 @@ static struct areg_id id_of(unsigned number)
 }
 
 /* Directories of this release hold these bytes, and so do exports. */
-static void test_a_name_and_a_piece_keep_their_stored_bytes(void **state)
+static void test_a_name_and_a_piece_keep_their_stored_bytes(void **)
 {
-    (void)state;
     static const char key[] = "pa\0\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0d\0\1\0\0\0\0\0\0\0\2\0\0\0\3";
     static const char value[] = "\1\5\0\0\0\0\0\0\0\1\0"
                                 "\6\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\5\0\0\0\4\0\0\0\0\0\0\0"
@@ -32,9 +31,8 @@ static void test_a_name_and_a_piece_keep_their_stored_bytes(void **state)
     slice_unref(&encoded);
 }
 
-static void test_the_longest_name_has_valid_keys_at_every_level(void **state)
+static void test_the_longest_name_has_valid_keys_at_every_level(void **)
 {
-    (void)state;
     static uint8_t text[AREG_NAME_BYTES_MAX];
     memset(text, 0xff, sizeof text);
     const enum object_level levels[] = {OBJECT_NAME, OBJECT_UPLOAD, OBJECT_PART, OBJECT_PIECE};
@@ -48,9 +46,8 @@ static void test_the_longest_name_has_valid_keys_at_every_level(void **state)
     }
 }
 
-static void test_a_walk_shows_each_piece_once_for_all_small_tables(void **state)
+static void test_a_walk_shows_each_piece_once_for_all_small_tables(void **)
 {
-    (void)state;
     enum { PIECE_BYTES = 3, SIZE_COUNT = 8, PART_COUNT = 3 };
     for (unsigned sizes = 0; sizes < SIZE_COUNT * SIZE_COUNT * SIZE_COUNT; sizes++) {
         struct areg_part parts[PART_COUNT];
@@ -71,9 +68,8 @@ static void test_a_walk_shows_each_piece_once_for_all_small_tables(void **state)
     }
 }
 
-static void test_an_object_of_5_tib_has_its_pieces_and_a_larger_one_is_refused(void **state)
+static void test_an_object_of_5_tib_has_its_pieces_and_a_larger_one_is_refused(void **)
 {
-    (void)state;
     for (uint64_t bytes = AREG_OBJECT_BYTES_MAX; bytes <= AREG_OBJECT_BYTES_MAX + 1; bytes++) {
         struct slice table = table_encode(4 << 20, &(struct areg_part){.bytes = bytes}, 1);
         struct slice encoded = object_body_encode(&(struct object_body){.bytes = bytes, .table = table});
@@ -89,9 +85,8 @@ static void test_an_object_of_5_tib_has_its_pieces_and_a_larger_one_is_refused(v
     }
 }
 
-static void test_a_full_name_drops_its_oldest_garbage_and_calls_the_collector(void **state)
+static void test_a_full_name_drops_its_oldest_garbage_and_calls_the_collector(void **)
 {
-    (void)state;
     struct slice encoded = {0};
     struct object_name name;
     for (unsigned number = 0; number <= NAME_ENDED_COUNT_MAX + 1; number++) {

@@ -60,21 +60,18 @@ static enum areg_error give_up_after_maybe(bool has_locks)
     return error;
 }
 
-static void a_free_request_key_shows_that_a_commit_with_locks_has_failed(void **state)
+static void a_free_request_key_shows_that_a_commit_with_locks_has_failed(void **)
 {
-    (void)state;
     assert_int_equal(give_up_after_maybe(true), AREG_OK);
 }
 
-static void a_reply_that_was_written_alone_may_still_arrive(void **state)
+static void a_reply_that_was_written_alone_may_still_arrive(void **)
 {
-    (void)state;
     assert_int_equal(give_up_after_maybe(false), AREG_EMAYBE);
 }
 
-static void a_request_key_that_may_have_expired_shows_nothing(void **state)
+static void a_request_key_that_may_have_expired_shows_nothing(void **)
 {
-    (void)state;
     const struct areg_call_request request = {.kind = AREG_CALL_TRANSACT, .key = "r", .key_bytes = 1, .ttl_ms = 10};
     const struct machine_options options = {.timeout_ms = 1000, .uses_pool = true};
     struct machine machine;

@@ -44,9 +44,8 @@ static bool begins_good_chain(const struct chain_file *file)
     return file->is_full && file->state == CHAIN_FILE_COMPLETE;
 }
 
-static void only_a_complete_export_deletes_and_only_complete_chains_count_as_kept(void **state)
+static void only_a_complete_export_deletes_and_only_complete_chains_count_as_kept(void **)
 {
-    (void)state;
     struct folder folder;
     for (uint64_t keep_count = 1; keep_count <= 3; keep_count++) {
         for (unsigned number = 1; make_folder(&folder, number); number++) {
@@ -64,9 +63,8 @@ static void only_a_complete_export_deletes_and_only_complete_chains_count_as_kep
     }
 }
 
-static void a_chain_goes_on_exactly_if_it_can_be_restored(void **state)
+static void a_chain_goes_on_exactly_if_it_can_be_restored(void **)
 {
-    (void)state;
     struct folder folder;
     for (unsigned number = 0; make_folder(&folder, number); number++) {
         bool restores = false;
@@ -85,9 +83,8 @@ static void a_chain_goes_on_exactly_if_it_can_be_restored(void **state)
     }
 }
 
-static void partial_exports_never_make_a_chain_too_long_for_an_import(void **state)
+static void partial_exports_never_make_a_chain_too_long_for_an_import(void **)
 {
-    (void)state;
     static struct chain_file files[BACKUP_CHAIN_COUNT_MAX];
     for (size_t i = 0; i < BACKUP_CHAIN_COUNT_MAX; i++)
         files[i] = (struct chain_file){i == 0, i == 0 ? CHAIN_FILE_COMPLETE : CHAIN_FILE_PARTIAL, i + 1, i, false};
@@ -97,9 +94,8 @@ static void partial_exports_never_make_a_chain_too_long_for_an_import(void **sta
     assert_int_equal(chains_plan(&chains, 7).step, CHAIN_BEGIN);
 }
 
-static void a_chain_with_a_file_that_lacks_sizes_is_renewed(void **state)
+static void a_chain_with_a_file_that_lacks_sizes_is_renewed(void **)
 {
-    (void)state;
     for (size_t lacking = 0; lacking < 4; lacking++) {
         struct chain_file files[4];
         for (size_t i = 0; i < 4; i++)
@@ -109,9 +105,8 @@ static void a_chain_with_a_file_that_lacks_sizes_is_renewed(void **state)
     }
 }
 
-static void no_file_is_checked_while_there_are_too_few_chains_to_delete_one(void **state)
+static void no_file_is_checked_while_there_are_too_few_chains_to_delete_one(void **)
 {
-    (void)state;
     struct chain_file files[] = {{.is_full = false}, {.is_full = true}, {.is_full = false}};
     assert_int_equal(chains_count_obsolete(&(struct chains){.files = files, .count = 3}, 2), 0);
     assert_int_equal(chains_count_obsolete(&(struct chains){.files = files, .count = 3}, UINT64_C(1) << 32), 0);

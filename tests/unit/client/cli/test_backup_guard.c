@@ -62,9 +62,8 @@ static void begin(struct night night)
     assert_int_equal(add(night), GUARD_ACCEPT);
 }
 
-static void a_cluster_is_known_by_its_file_and_by_a_host_or_a_tag(void **state)
+static void a_cluster_is_known_by_its_file_and_by_a_host_or_a_tag(void **)
 {
-    (void)state;
     static const struct {
         struct night night;
         enum guard_verdict verdict;
@@ -86,9 +85,8 @@ static void a_cluster_is_known_by_its_file_and_by_a_host_or_a_tag(void **state)
     }
 }
 
-static void a_file_that_names_no_cluster_needs_a_common_tag_or_most_of_its_keys(void **state)
+static void a_file_that_names_no_cluster_needs_a_common_tag_or_most_of_its_keys(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         struct night night = usual();
         begin((struct night){.writer = 1, .pool = night.pool});
@@ -99,9 +97,8 @@ static void a_file_that_names_no_cluster_needs_a_common_tag_or_most_of_its_keys(
     }
 }
 
-static void a_file_that_names_no_cluster_keeps_out_a_twin_and_a_rehearsal(void **state)
+static void a_file_that_names_no_cluster_keeps_out_a_twin_and_a_rehearsal(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct night night = usual();
         begin((struct night){.writer = 1, .pool = night.pool});
@@ -112,9 +109,8 @@ static void a_file_that_names_no_cluster_keeps_out_a_twin_and_a_rehearsal(void *
     }
 }
 
-static void keys_with_a_ttl_may_be_gone_only_near_their_time(void **state)
+static void keys_with_a_ttl_may_be_gone_only_near_their_time(void **)
 {
-    (void)state;
     for (uint64_t day = 0; day < 2000; day += 1 + day / 16) {
         struct night night = usual();
         night.pool = (struct areg_export_pool){.name = "main", .ttl_counts = {100, 100, 100, 100}};
@@ -125,9 +121,8 @@ static void keys_with_a_ttl_may_be_gone_only_near_their_time(void **state)
     }
 }
 
-static void a_slow_decline_needs_the_admin_at_each_half(void **state)
+static void a_slow_decline_needs_the_admin_at_each_half(void **)
 {
-    (void)state;
     struct night night = usual();
     for (begin(night); night.pool.key_count-- > 0;) {
         const uint64_t left = night.pool.key_count;
@@ -136,9 +131,8 @@ static void a_slow_decline_needs_the_admin_at_each_half(void **state)
     }
 }
 
-static void only_data_that_is_known_to_be_gone_is_a_loss(void **state)
+static void only_data_that_is_known_to_be_gone_is_a_loss(void **)
 {
-    (void)state;
     static const struct {
         struct areg_export_pool pool;
         enum guard_verdict verdict;
@@ -186,9 +180,8 @@ static void note(struct checked_export *checked, uint64_t key, struct areg_expor
     guard_note_key(&guard, checked, &entry);
 }
 
-static void without_incarnations_a_key_vouches_for_its_cluster_by_its_tag(void **state)
+static void without_incarnations_a_key_vouches_for_its_cluster_by_its_tag(void **)
 {
-    (void)state;
     static const struct {
         struct areg_tag earlier;
         struct areg_export_entry entry;
@@ -215,9 +208,8 @@ static void without_incarnations_a_key_vouches_for_its_cluster_by_its_tag(void *
     }
 }
 
-static void the_samples_are_the_same_in_any_order_and_half_of_them_must_be_found(void **state)
+static void the_samples_are_the_same_in_any_order_and_half_of_them_must_be_found(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 16 * GUARD_SAMPLE_COUNT };
     begin_with(usual().pool);
     for (uint64_t key = 0; key < KEY_COUNT; key++) {
@@ -232,9 +224,8 @@ static void the_samples_are_the_same_in_any_order_and_half_of_them_must_be_found
     assert_int_equal(judge(), GUARD_FOREIGN);
 }
 
-static void any_common_host_proves_the_cluster_and_only_two_ids_disprove_it(void **state)
+static void any_common_host_proves_the_cluster_and_only_two_ids_disprove_it(void **)
 {
-    (void)state;
     begin_with(usual().pool);
     for (uint64_t i = 0; i < 8; i++) {
         guard.last.report.incarnations[i] = 10 + i;
@@ -254,9 +245,8 @@ static void any_common_host_proves_the_cluster_and_only_two_ids_disprove_it(void
     assert_int_equal(judge(), GUARD_FOREIGN);
 }
 
-static void a_loss_is_more_than_half_and_has_a_least_size(void **state)
+static void a_loss_is_more_than_half_and_has_a_least_size(void **)
 {
-    (void)state;
     static const struct {
         struct areg_export_pool before;
         struct areg_export_pool after;
@@ -295,9 +285,8 @@ static void a_loss_is_more_than_half_and_has_a_least_size(void **state)
     }
 }
 
-static void an_export_must_cover_the_pools_and_the_setup_of_the_last_one(void **state)
+static void an_export_must_cover_the_pools_and_the_setup_of_the_last_one(void **)
 {
-    (void)state;
     begin_with(usual().pool);
     tonight.report.flags = AREG_EXPORT_HAS_SETUP;
     assert_int_equal(judge(), GUARD_ACCEPT);
@@ -310,9 +299,8 @@ static void an_export_must_cover_the_pools_and_the_setup_of_the_last_one(void **
     assert_int_equal(judge(), GUARD_ACCEPT);
 }
 
-static void each_pool_has_its_own_peak_which_ends_with_the_pool(void **state)
+static void each_pool_has_its_own_peak_which_ends_with_the_pool(void **)
 {
-    (void)state;
     begin_with(usual().pool);
     struct areg_backup_report *report = &tonight.report;
     for (report->pool_count = 0; report->pool_count < POOL_COUNT_MAX; report->pool_count++) {

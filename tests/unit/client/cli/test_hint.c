@@ -22,9 +22,8 @@ static void assert_completed(const struct hint_flags *hint, const char *text, co
 
 static const struct hint_flags FLAGS = {.values = {[HINT_CONFIG] = "c", [HINT_POOL] = "p", [HINT_USERS] = "u"}};
 
-static void each_command_gets_the_flags_that_it_takes(void **state)
+static void each_command_gets_the_flags_that_it_takes(void **)
 {
-    (void)state;
     assert_completed(&FLAGS, "run: areg log del LOG", "run: areg log del --config c --pool p LOG");
     assert_completed(&FLAGS, "areg ls -0 a | xargs areg del --",
                      "areg ls --config c --pool p -0 a | xargs areg del --config c --pool p --");
@@ -34,9 +33,8 @@ static void each_command_gets_the_flags_that_it_takes(void **state)
     assert_completed(&(struct hint_flags){0}, "run: areg log del LOG", NULL);
 }
 
-static void a_flag_that_the_message_gives_stays(void **state)
+static void a_flag_that_the_message_gives_stays(void **)
 {
-    (void)state;
     assert_completed(&FLAGS, "areg collect --now --pool q", "areg collect --config c --now --pool q");
     assert_completed(&FLAGS, "areg stat 'a; b' --pool q", "areg stat --config c 'a; b' --pool q");
     assert_completed(&FLAGS, "areg stat ' --pool q'", "areg stat --config c --pool p ' --pool q'");
@@ -44,18 +42,16 @@ static void a_flag_that_the_message_gives_stays(void **state)
                      "areg del --config c --pool p k, or export with --pool");
 }
 
-static void a_command_for_an_admin_gets_no_key_of_the_application(void **state)
+static void a_command_for_an_admin_gets_no_key_of_the_application(void **)
 {
-    (void)state;
     const struct hint_flags hint = {.values = {[HINT_SEEDS] = "h", [HINT_SECRET] = "k"}};
     assert_completed(&hint, "denied; an admin adds it with areg-reconfig allow add; then areg ping",
                      "denied; an admin adds it with areg-reconfig allow add --seeds h; then areg ping --seeds h "
                      "--secret k");
 }
 
-static void other_text_stays_as_it_is(void **state)
+static void other_text_stays_as_it_is(void **)
 {
-    (void)state;
     assert_completed(&FLAGS, "usage: areg put KEY", NULL);
     assert_completed(&FLAGS, "see areg put --help", NULL);
     assert_completed(&FLAGS, "areg-reconfig keygen; areg getter; /var/areg get; areg", NULL);
@@ -65,9 +61,8 @@ static void other_text_stays_as_it_is(void **state)
     assert_completed(&hint, "how areg get works: see areg get", "how areg get works: see areg get --config c --pool p");
 }
 
-static void values_are_quoted_for_a_shell(void **state)
+static void values_are_quoted_for_a_shell(void **)
 {
-    (void)state;
     const struct hint_flags hint = {
         .values = {
             [HINT_SEEDS] = "tcp://[::1]:1", [HINT_CONFIG] = "it's $x", [HINT_SECRET] = "a\nb", [HINT_POOL] = ""}};

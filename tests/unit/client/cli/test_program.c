@@ -56,9 +56,8 @@ static const struct program program = {.name = "test",
                                        .commands = commands,
                                        .unsupported_commands = unsupported_commands};
 
-static void the_command_may_stand_anywhere_among_common_flags(void **state)
+static void the_command_may_stand_anywhere_among_common_flags(void **)
 {
-    (void)state;
     static const struct {
         const char *line;
         const char *seen; /* "": no command is run */
@@ -102,9 +101,8 @@ static bool parse(const char *line, struct call *call, enum exit_code *code)
     return call_parse(call, NULL, code);
 }
 
-static void words_count_before_and_after_two_dashes(void **state)
+static void words_count_before_and_after_two_dashes(void **)
 {
-    (void)state;
     struct call call;
     enum exit_code code;
     assert_true(parse("k -q v", &call, &code));
@@ -131,9 +129,8 @@ static void words_count_before_and_after_two_dashes(void **state)
     assert_int_equal(code, EXIT_CODE_OK);
 }
 
-static void every_error_has_the_exit_code_of_its_class(void **state)
+static void every_error_has_the_exit_code_of_its_class(void **)
 {
-    (void)state;
     assert_int_equal(exit_code_of(AREG_OK), 0);
     assert_int_equal(exit_code_of(AREG_EIO), 1);
     assert_int_equal(exit_code_of(AREG_ETOOBIG), 1);
@@ -151,9 +148,8 @@ static void every_error_has_the_exit_code_of_its_class(void **state)
     }
 }
 
-static void a_timeout_has_a_unit_or_is_in_milliseconds(void **state)
+static void a_timeout_has_a_unit_or_is_in_milliseconds(void **)
 {
-    (void)state;
     struct call call;
     enum exit_code code;
     assert_true(parse("k --timeout 1.5s", &call, &code));
@@ -167,9 +163,8 @@ static void a_timeout_has_a_unit_or_is_in_milliseconds(void **state)
     assert_false(parse("k --timeout 1.5", &call, &code));
 }
 
-static void messages_show_control_characters_as_escapes(void **state)
+static void messages_show_control_characters_as_escapes(void **)
 {
-    (void)state;
     const struct call call = {.program = &program, .command = &command_get};
     FILE *file = tmpfile();
     const int saved_fd = dup(STDERR_FILENO);

@@ -18,9 +18,8 @@ static struct voters voters_of(unsigned bits)
 
 /* ---------------------------------------------------------------- whom it asks first */
 
-static void slow_members_are_asked_at_first_only_if_the_quorum_needs_them(void **state)
+static void slow_members_are_asked_at_first_only_if_the_quorum_needs_them(void **)
 {
-    (void)state;
     script_open("repl:5");
     for (unsigned slow = 0; slow < 32; slow++) {
         for (unsigned kind = 0; kind < 4; kind++) {
@@ -51,9 +50,8 @@ static void begin_without_two(void)
     script_answer(1);
 }
 
-static void a_tag_takes_one_round_also_if_somebody_is_asked_in_place_of_a_late_member(void **state)
+static void a_tag_takes_one_round_also_if_somebody_is_asked_in_place_of_a_late_member(void **)
 {
-    (void)state;
     script_open("repl:5");
     script_reset();
     asks.options.slow = voters_of(1 << 3 | 1 << 4);
@@ -69,9 +67,8 @@ static void a_tag_takes_one_round_also_if_somebody_is_asked_in_place_of_a_late_m
     script_close();
 }
 
-static void the_others_are_asked_when_an_answer_is_late_or_lost_or_a_refusal(void **state)
+static void the_others_are_asked_when_an_answer_is_late_or_lost_or_a_refusal(void **)
 {
-    (void)state;
     script_open("repl:5");
     for (unsigned what = 0; what < 3; what++) {
         begin_without_two();
@@ -94,9 +91,8 @@ static void the_others_are_asked_when_an_answer_is_late_or_lost_or_a_refusal(voi
     script_close();
 }
 
-static void the_others_are_asked_when_the_answers_do_not_suffice(void **state)
+static void the_others_are_asked_when_the_answers_do_not_suffice(void **)
 {
-    (void)state;
     script_open("repl:5");
     begin_without_two();
     script.made[2].held_count = 0;
@@ -112,9 +108,8 @@ static void the_others_are_asked_when_the_answers_do_not_suffice(void **state)
     script_close();
 }
 
-static void an_undecided_question_goes_to_the_others_before_it_is_asked_again(void **state)
+static void an_undecided_question_goes_to_the_others_before_it_is_asked_again(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* Three of the four that are asked may have the value. Only two have it, and decoding needs three. */
     script_hold(0, 3);
@@ -134,9 +129,8 @@ static void an_undecided_question_goes_to_the_others_before_it_is_asked_again(vo
 
 /* ---------------------------------------------------------------- votes */
 
-static void a_quorum_of_different_members_decides(void **state)
+static void a_quorum_of_different_members_decides(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:1,1", "rs:4,2", "rs:32,20", "repl:32"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         script_open(codes[i]);
@@ -162,9 +156,8 @@ static void a_quorum_of_different_members_decides(void **state)
     }
 }
 
-static void only_ok_is_a_vote(void **state)
+static void only_ok_is_a_vote(void **)
 {
-    (void)state;
     static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY,    REPLY_FULL,
                                                  REPLY_INVALID,        REPLY_DENIED,  REPLY_VERSION, REPLY_UNSUPPORTED};
     script_open("repl:5");
@@ -191,9 +184,8 @@ static void only_ok_is_a_vote(void **state)
     script_close();
 }
 
-static void a_successor_in_any_reply_is_seen(void **state)
+static void a_successor_in_any_reply_is_seen(void **)
 {
-    (void)state;
     script_open("repl:3");
     for (unsigned which = 0; which < 2; which++) {
         script_reset();
@@ -213,9 +205,8 @@ static void a_successor_in_any_reply_is_seen(void **state)
     script_close();
 }
 
-static void an_answer_to_a_question_that_was_not_asked_is_no_vote(void **state)
+static void an_answer_to_a_question_that_was_not_asked_is_no_vote(void **)
 {
-    (void)state;
     script_open("repl:3");
     asks_begin_get_tag(0);
     for (unsigned i = 0; i < 3; i++)
@@ -224,9 +215,8 @@ static void an_answer_to_a_question_that_was_not_asked_is_no_vote(void **state)
     script_close();
 }
 
-static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **state)
+static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **)
 {
-    (void)state;
     script_open("rs:5,3"); /* tolerates one */
     script_begin_get(true);
     script_take();
@@ -248,9 +238,8 @@ static void whoever_shuts_us_out_for_good_fails_the_ask_at_once(void **state)
     script_close();
 }
 
-static void an_unsupported_request_fails_the_ask_once_no_quorum_is_left(void **state)
+static void an_unsupported_request_fails_the_ask_once_no_quorum_is_left(void **)
 {
-    (void)state;
     script_open("rs:5,3"); /* tolerates one */
     asks_begin_get_tag(0);
     script_take();
@@ -264,9 +253,8 @@ static void an_unsupported_request_fails_the_ask_once_no_quorum_is_left(void **s
 
 /* ---------------------------------------------------------------- time */
 
-static void who_does_not_know_the_configuration_is_asked_again_soon_and_then_ever_more_rarely(void **state)
+static void who_does_not_know_the_configuration_is_asked_again_soon_and_then_ever_more_rarely(void **)
 {
-    (void)state;
     script_open("repl:3");
     asks_begin_get_tag(0);
     script_take();
@@ -290,9 +278,8 @@ static void who_does_not_know_the_configuration_is_asked_again_soon_and_then_eve
     script_close();
 }
 
-static void the_silent_are_asked_again_only_when_a_request_is_lost(void **state)
+static void the_silent_are_asked_again_only_when_a_request_is_lost(void **)
 {
-    (void)state;
     script_open("repl:3");
     asks_begin_get_tag(0);
     script_take();
@@ -317,9 +304,8 @@ static void the_silent_are_asked_again_only_when_a_request_is_lost(void **state)
     script_close();
 }
 
-static void a_fragment_that_is_late_stays_late_when_it_is_asked_for_again(void **state)
+static void a_fragment_that_is_late_stays_late_when_it_is_asked_for_again(void **)
 {
-    (void)state;
     script_open("repl:3");
     script_hold_all(3);
     script_begin_get(true);
@@ -339,9 +325,8 @@ static void a_fragment_that_is_late_stays_late_when_it_is_asked_for_again(void *
     script_close();
 }
 
-static void the_busy_are_asked_again_soon(void **state)
+static void the_busy_are_asked_again_soon(void **)
 {
-    (void)state;
     script_open("repl:3");
     script_begin_put(3, (struct voters){0});
     script_take();
@@ -362,9 +347,8 @@ static void the_busy_are_asked_again_soon(void **state)
     script_close();
 }
 
-static void a_connection_that_comes_back_brings_the_question_again(void **state)
+static void a_connection_that_comes_back_brings_the_question_again(void **)
 {
-    (void)state;
     script_open("repl:3");
     asks_begin_get_tag(0);
     script_take();
@@ -375,9 +359,8 @@ static void a_connection_that_comes_back_brings_the_question_again(void **state)
     script_close();
 }
 
-static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **state)
+static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **)
 {
-    (void)state;
     script_open("repl:3");
     for (unsigned kind = 0; kind < 2; kind++) {
         script_reset();
@@ -409,9 +392,8 @@ static void a_reply_without_sense_is_no_vote_and_asked_for_again(void **state)
 
 /* ---------------------------------------------------------------- get-tag */
 
-static void get_tag_takes_the_largest_of_lists_and_trimmed(void **state)
+static void get_tag_takes_the_largest_of_lists_and_trimmed(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned holder = 0; holder < 4; holder++) {
         script_reset();
@@ -428,9 +410,8 @@ static void get_tag_takes_the_largest_of_lists_and_trimmed(void **state)
     script_close();
 }
 
-static void get_tag_tells_who_is_full(void **state)
+static void get_tag_tells_who_is_full(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script.made[1].is_full = true;
     asks_begin_get_tag(0);
@@ -443,9 +424,8 @@ static void get_tag_tells_who_is_full(void **state)
 
 /* ---------------------------------------------------------------- put-data */
 
-static void a_write_back_goes_only_to_members_that_lack_the_tag(void **state)
+static void a_write_back_goes_only_to_members_that_lack_the_tag(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_put(3, voters_of(1 << 0 | 1 << 3));
     assert_int_equal(voters_count(script_take()), 3);
@@ -457,9 +437,8 @@ static void a_write_back_goes_only_to_members_that_lack_the_tag(void **state)
     script_close();
 }
 
-static void missing_fragments_of_a_write_back_are_computed(void **state)
+static void missing_fragments_of_a_write_back_are_computed(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned lacking = 0; lacking < 5; lacking++) {
         script_reset();
@@ -486,9 +465,8 @@ static void begin_new_put(void)
     ask->is_new_value = true;
 }
 
-static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
+static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     begin_new_put();
     script_take();
@@ -511,9 +489,8 @@ static void a_put_fails_as_full_only_if_too_few_can_have_stored_it(void **state)
     script_close();
 }
 
-static void a_put_fails_as_full_also_if_slow_members_were_asked_twice(void **state)
+static void a_put_fails_as_full_also_if_slow_members_were_asked_twice(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     begin_new_put();
     script_take();
@@ -527,9 +504,8 @@ static void a_put_fails_as_full_also_if_slow_members_were_asked_twice(void **sta
     script_close();
 }
 
-static void a_member_that_has_the_value_counts_although_it_refuses_a_duplicate(void **state)
+static void a_member_that_has_the_value_counts_although_it_refuses_a_duplicate(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     begin_new_put();
     script_take();
@@ -542,9 +518,8 @@ static void a_member_that_has_the_value_counts_although_it_refuses_a_duplicate(v
     script_close();
 }
 
-static void a_value_that_exists_is_put_until_there_is_room(void **state)
+static void a_value_that_exists_is_put_until_there_is_room(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_put(3, (struct voters){0});
     script_take();
@@ -588,9 +563,8 @@ static void begin_list(const struct list_keys *asked)
     script_take();
 }
 
-static void a_page_that_makes_no_sense_is_no_vote(void **state)
+static void a_page_that_makes_no_sense_is_no_vote(void **)
 {
-    (void)state;
     static const char *const good[] = {"ab", "ac", "b"};
     static const char *const unsorted[] = {"ac", "ab"};
     static const char *const twice[] = {"ab", "ab"};
@@ -628,9 +602,8 @@ static void a_page_that_makes_no_sense_is_no_vote(void **state)
     script_close();
 }
 
-static void the_first_page_of_each_member_is_kept(void **state)
+static void the_first_page_of_each_member_is_kept(void **)
 {
-    (void)state;
     static const char *const keys[] = {"a", "b"};
     const struct list_keys all = {.key_count_max = 10};
     script_open("repl:3");

@@ -54,9 +54,8 @@ static void make_strange(struct slice strange[STRANGE_COUNT])
     strange[8] = (struct slice){0};
 }
 
-static void a_successor_that_can_not_be_one_is_no_vote(void **state)
+static void a_successor_that_can_not_be_one_is_no_vote(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     struct slice strange[STRANGE_COUNT];
     make_strange(strange);
@@ -88,9 +87,8 @@ static void a_successor_that_can_not_be_one_is_no_vote(void **state)
     script_close();
 }
 
-static void a_second_successor_is_not_believed(void **state)
+static void a_second_successor_is_not_believed(void **)
 {
-    (void)state;
     script_open("repl:3");
     struct config other = asks_later_config(1);
     other.time_ns = 1;
@@ -112,9 +110,8 @@ static void a_second_successor_is_not_believed(void **state)
     script_close();
 }
 
-static void the_retired_name_a_later_configuration(void **state)
+static void the_retired_name_a_later_configuration(void **)
 {
-    (void)state;
     script_open("repl:3");
     for (unsigned steps = 0; steps <= 5; steps++) {
         struct config config = asks_later_config(steps);
@@ -155,9 +152,8 @@ static void the_retired_name_a_later_configuration(void **state)
     script_close();
 }
 
-static void whoever_does_not_know_the_configuration_may_know_a_later_one(void **state)
+static void whoever_does_not_know_the_configuration_may_know_a_later_one(void **)
 {
-    (void)state;
     script_open("repl:3");
     struct config earlier = asks.config;
     earlier.index--;
@@ -185,9 +181,8 @@ static void begin_moving_get(void)
     script_take();
 }
 
-static void without_the_link_a_reply_is_no_vote_and_the_link_is_written_first(void **state)
+static void without_the_link_a_reply_is_no_vote_and_the_link_is_written_first(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 0; i < 5; i++)
         script_hold(i, 3);
@@ -218,9 +213,8 @@ static void without_the_link_a_reply_is_no_vote_and_the_link_is_written_first(vo
     script_close();
 }
 
-static void members_that_know_the_link_are_asked_once(void **state)
+static void members_that_know_the_link_are_asked_once(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     begin_moving_get();
     for (unsigned i = 0; i < 5; i++) {
@@ -233,9 +227,8 @@ static void members_that_know_the_link_are_asked_once(void **state)
     script_close();
 }
 
-static void another_successor_than_the_workers_is_no_vote(void **state)
+static void another_successor_than_the_workers_is_no_vote(void **)
 {
-    (void)state;
     script_open("repl:3");
     struct config other = asks_later_config(1);
     other.time_ns = 1;
@@ -249,9 +242,8 @@ static void another_successor_than_the_workers_is_no_vote(void **state)
     script_close();
 }
 
-static void a_member_that_never_shows_the_link_does_not_make_us_spin(void **state)
+static void a_member_that_never_shows_the_link_does_not_make_us_spin(void **)
 {
-    (void)state;
     script_open("repl:3");
     script.is_moving = true;
     script_begin_get(true);
@@ -270,9 +262,8 @@ static void a_member_that_never_shows_the_link_does_not_make_us_spin(void **stat
     script_close();
 }
 
-static void a_refusal_of_the_link_is_not_the_end(void **state)
+static void a_refusal_of_the_link_is_not_the_end(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_moving_get();
     script.made[0].knows_successor = true;
@@ -295,9 +286,8 @@ static void a_refusal_of_the_link_is_not_the_end(void **state)
     script_close();
 }
 
-static void a_worker_does_not_wait_to_know_whether_a_tag_is_complete(void **state)
+static void a_worker_does_not_wait_to_know_whether_a_tag_is_complete(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned is_moving = 0; is_moving <= 1; is_moving++) {
         for (unsigned wants_value = 0; wants_value <= 1; wants_value++) {
@@ -326,9 +316,8 @@ static void a_worker_does_not_wait_to_know_whether_a_tag_is_complete(void **stat
 
 /* ---------------------------------------------------------------- a worker's put */
 
-static void adopters_are_asked_to_adopt_and_the_others_are_sent_fragments(void **state)
+static void adopters_are_asked_to_adopt_and_the_others_are_sent_fragments(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_move(3, voters_of(0x0d), true);
     assert_int_equal(voters_count(script_take()), 5);
@@ -344,9 +333,8 @@ static void adopters_are_asked_to_adopt_and_the_others_are_sent_fragments(void *
     script_close();
 }
 
-static void a_move_fails_as_full_as_soon_as_no_quorum_can_have_it(void **state)
+static void a_move_fails_as_full_as_soon_as_no_quorum_can_have_it(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_move(3, voters_of(0), true);
     script_take();
@@ -361,9 +349,8 @@ static void a_move_fails_as_full_as_soon_as_no_quorum_can_have_it(void **state)
     script_close();
 }
 
-static void a_move_fails_as_full_also_after_a_reconnect(void **state)
+static void a_move_fails_as_full_also_after_a_reconnect(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_move(3, voters_of(0), true);
     script_take();
@@ -377,9 +364,8 @@ static void a_move_fails_as_full_also_after_a_reconnect(void **state)
     script_close();
 }
 
-static void one_that_can_not_adopt_is_sent_its_fragment(void **state)
+static void one_that_can_not_adopt_is_sent_its_fragment(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_move(3, voters_of(0x1f), true);
     script_take();
@@ -395,9 +381,8 @@ static void one_that_can_not_adopt_is_sent_its_fragment(void **state)
     script_close();
 }
 
-static void with_nothing_to_send_a_refused_adoption_fails_the_move(void **state)
+static void with_nothing_to_send_a_refused_adoption_fails_the_move(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_move(3, voters_of(0x1f), false);
     script_take();
@@ -421,9 +406,8 @@ static void with_nothing_to_send_a_refused_adoption_fails_the_move(void **state)
     script_close();
 }
 
-static void adoption_is_asked_for_again_until_there_is_an_answer(void **state)
+static void adoption_is_asked_for_again_until_there_is_an_answer(void **)
 {
-    (void)state;
     script_open("repl:3");
     script_begin_move(3, voters_of(7), false);
     script_take();
@@ -450,9 +434,8 @@ static void adoption_is_asked_for_again_until_there_is_an_answer(void **state)
 
 /* ---------------------------------------------------------------- patience */
 
-static void a_move_waits_for_all_but_not_for_ever(void **state)
+static void a_move_waits_for_all_but_not_for_ever(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned answer_count = 3; answer_count <= 5; answer_count++) {
         script_reset();
@@ -475,9 +458,8 @@ static void a_move_waits_for_all_but_not_for_ever(void **state)
     script_close();
 }
 
-static void a_write_does_not_wait_for_the_others(void **state)
+static void a_write_does_not_wait_for_the_others(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_put(3, (struct voters){0});
     script_take();

@@ -13,9 +13,8 @@
 
 /* ---------------------------------------------------------------- each kind */
 
-static void each_kind_asks_its_question_and_counts_its_votes(void **state)
+static void each_kind_asks_its_question_and_counts_its_votes(void **)
 {
-    (void)state;
     static const struct {
         enum ask_kind kind;
         enum message_kind message;
@@ -67,9 +66,8 @@ static void each_kind_asks_its_question_and_counts_its_votes(void **state)
     }
 }
 
-static void refusals_are_no_votes(void **state)
+static void refusals_are_no_votes(void **)
 {
-    (void)state;
     static const enum ask_kind kinds[] = {ASK_READ_CONFIG, ASK_WRITE_CONFIG, ASK_PREPARE, ASK_ACCEPT, ASK_FINALIZE};
     static const enum reply_status statuses[] = {REPLY_UNKNOWN_CONFIG, REPLY_RETIRED, REPLY_BUSY, REPLY_FULL,
                                                  REPLY_INVALID};
@@ -93,9 +91,8 @@ static void refusals_are_no_votes(void **state)
     script_close();
 }
 
-static void those_who_deny_us_fail_it_once_no_majority_is_left(void **state)
+static void those_who_deny_us_fail_it_once_no_majority_is_left(void **)
 {
-    (void)state;
     script_open("rs:5,3"); /* whose own quorum is four */
     script.question = (struct config_question){0};
     script_begin_question(ASK_READ_CONFIG);
@@ -109,9 +106,8 @@ static void those_who_deny_us_fail_it_once_no_majority_is_left(void **state)
     script_close();
 }
 
-static void the_successor_that_a_majority_reads_is_found_if_any_of_it_shows_it(void **state)
+static void the_successor_that_a_majority_reads_is_found_if_any_of_it_shows_it(void **)
 {
-    (void)state;
     script_open("repl:5");
     for (unsigned shows = 0; shows < 4; shows++) {
         script.question = (struct config_question){0};
@@ -131,9 +127,8 @@ static void the_successor_that_a_majority_reads_is_found_if_any_of_it_shows_it(v
 
 /* ---------------------------------------------------------------- consensus */
 
-static void a_majority_of_promises_brings_the_value_under_the_largest_ballot(void **state)
+static void a_majority_of_promises_brings_the_value_under_the_largest_ballot(void **)
 {
-    (void)state;
     script_open("repl:5");
     static const struct ballot accepted[] = {{3, 5}, {4, 1}, {3, 9}};
     /* In any order of arrival. */
@@ -169,9 +164,8 @@ static void a_majority_of_promises_brings_the_value_under_the_largest_ballot(voi
     script_close();
 }
 
-static void a_refused_ballot_fails_the_question_and_tells_which_was_larger(void **state)
+static void a_refused_ballot_fails_the_question_and_tells_which_was_larger(void **)
 {
-    (void)state;
     script_open("repl:5");
     static const enum ask_kind kinds[] = {ASK_PREPARE, ASK_ACCEPT};
     for (unsigned i = 0; i < 2; i++) {
@@ -189,9 +183,8 @@ static void a_refused_ballot_fails_the_question_and_tells_which_was_larger(void 
     script_close();
 }
 
-static void one_that_shows_the_decision_neither_votes_nor_refuses(void **state)
+static void one_that_shows_the_decision_neither_votes_nor_refuses(void **)
 {
-    (void)state;
     script_open("repl:3");
     script.question = (struct config_question){.descriptor = asks.successor, .ballot = {2, 1}};
     script_begin_question(ASK_ACCEPT);
@@ -204,9 +197,8 @@ static void one_that_shows_the_decision_neither_votes_nor_refuses(void **state)
     script_close();
 }
 
-static void ballots_are_ordered_by_round_then_proposer(void **state)
+static void ballots_are_ordered_by_round_then_proposer(void **)
 {
-    (void)state;
     static const struct ballot ascending[] = {{0, 0}, {0, 1}, {1, 0}, {1, 5}, {1, UINT64_MAX}, {2, 0}, {UINT64_MAX, 0}};
     const int count = sizeof ascending / sizeof ascending[0];
     for (int i = 0; i < count; i++)
@@ -216,9 +208,8 @@ static void ballots_are_ordered_by_round_then_proposer(void **state)
 
 /* ---------------------------------------------------------------- joining */
 
-static void everybody_must_join_and_one_that_refuses_is_the_end(void **state)
+static void everybody_must_join_and_one_that_refuses_is_the_end(void **)
 {
-    (void)state;
     script_open("repl:3");
     script.question = (struct config_question){.descriptor = asks.successor};
     script_begin_question(ASK_JOIN);
@@ -250,9 +241,8 @@ static void greet_back(unsigned member_index, struct hello_reply hello, const ch
     script_give(member_index);
 }
 
-static void a_greeting_learns_incarnations_and_who_is_not_who_it_should_be(void **state)
+static void a_greeting_learns_incarnations_and_who_is_not_who_it_should_be(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_greeting();
     for (unsigned i = 0; i < 3; i++) {
@@ -276,9 +266,8 @@ static void a_greeting_learns_incarnations_and_who_is_not_who_it_should_be(void 
 }
 
 /* Such a host would take our finalization for its own, and delete its data. */
-static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **state)
+static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **)
 {
-    (void)state;
     static const char *const clusters[] = {"another one", ""};
     script_open("repl:3");
     for (unsigned i = 0; i < 2; i++) {
@@ -293,9 +282,8 @@ static void a_host_of_another_cluster_is_not_taken_for_one_of_ours(void **state)
 
 /* ---------------------------------------------------------------- finalizing */
 
-static void the_end_is_told_to_all_but_does_not_wait_for_the_dead(void **state)
+static void the_end_is_told_to_all_but_does_not_wait_for_the_dead(void **)
 {
-    (void)state;
     script_open("repl:5");
     struct config next;
     assert_int_equal(config_decode(asks.successor, &next), AREG_OK);

@@ -142,25 +142,22 @@ static void lose(unsigned member_index)
     script_pass(0);
 }
 
-static int open_script(void **state)
+static int open_script(void **)
 {
-    (void)state;
     script_open("ec:3+2");
     reset();
     return 0;
 }
 
-static int close_script(void **state)
+static int close_script(void **)
 {
-    (void)state;
     lacks_memory = false;
     script_close();
     return 0;
 }
 
-static void each_late_member_gets_three_holders_and_the_put_ends_with_the_last_of_them(void **state)
+static void each_late_member_gets_three_holders_and_the_put_ends_with_the_last_of_them(void **)
 {
-    (void)state;
     for (enum handoff_cause cause = HANDOFF_OF_WRITE; cause <= HANDOFF_OF_MOVE; cause++) {
         for (struct voters late = {1}; late.bits < 1U << N; late.bits++) {
             if (voters_count(late) > 2)
@@ -183,9 +180,8 @@ static void each_late_member_gets_three_holders_and_the_put_ends_with_the_last_o
     }
 }
 
-static void all_members_in_time_or_a_quorum_for_an_empty_value_need_no_handoffs(void **state)
+static void all_members_in_time_or_a_quorum_for_an_empty_value_need_no_handoffs(void **)
 {
-    (void)state;
     begin(HANDOFF_OF_WRITE, VALUE);
     acknowledge(voters_all(N));
     assert_true(ask->state == ASK_DONE && ask->round_count == 1);
@@ -194,9 +190,8 @@ static void all_members_in_time_or_a_quorum_for_an_empty_value_need_no_handoffs(
     assert_int_equal(ask->state, ASK_DONE);
 }
 
-static void a_member_is_late_after_the_longest_of_three_times_unless_the_deadline_is_near(void **state)
+static void a_member_is_late_after_the_longest_of_three_times_unless_the_deadline_is_near(void **)
 {
-    (void)state;
     static const struct {
         uint64_t quorum_ns, hedge_ns, kib_ns, hedge_ns_max, late_ns;
     } cases[] = {{2 * SECOND, MS, 0, UINT64_MAX, 8 * SECOND},
@@ -214,9 +209,8 @@ static void a_member_is_late_after_the_longest_of_three_times_unless_the_deadlin
     }
 }
 
-static void only_a_write_sends_the_handoffs_for_absent_members_in_its_first_round(void **state)
+static void only_a_write_sends_the_handoffs_for_absent_members_in_its_first_round(void **)
 {
-    (void)state;
     for (enum handoff_cause cause = HANDOFF_OF_WRITE; cause <= HANDOFF_OF_MOVE; cause++) {
         reset();
         asks.options.absent = set_of("13");
@@ -244,9 +238,8 @@ static void begin_write_beside(const char *lagging)
     assert_int_equal(take().bits, voters_all(N).bits);
 }
 
-static void lagging_members_get_early_handoffs_only_if_at_most_m_members_are_left_out(void **state)
+static void lagging_members_get_early_handoffs_only_if_at_most_m_members_are_left_out(void **)
 {
-    (void)state;
     static const struct {
         const char *down, *lagging, *handed;
     } cases[] = {{"", "34", "34"}, {"3", "4", "34"}, {"4", "34", "34"}, {"", "234", ""}, {"2", "34", "2"}};
@@ -261,9 +254,8 @@ static void lagging_members_get_early_handoffs_only_if_at_most_m_members_are_lef
     }
 }
 
-static void a_write_waits_for_a_lagging_member_whose_handoffs_find_no_room(void **state)
+static void a_write_waits_for_a_lagging_member_whose_handoffs_find_no_room(void **)
 {
-    (void)state;
     for (unsigned is_late = 0; is_late <= 1; is_late++) {
         reset();
         begin_write_beside("4");
@@ -281,9 +273,8 @@ static void a_write_waits_for_a_lagging_member_whose_handoffs_find_no_room(void 
     }
 }
 
-static void silence_alone_costs_a_write_neither_handoffs_nor_room(void **state)
+static void silence_alone_costs_a_write_neither_handoffs_nor_room(void **)
 {
-    (void)state;
     asks.options.absent = set_of("34");
     assert_int_equal(room_needed_bytes(&asks.options, 300), 300);
     asks.options.connected = voters_all(N);
@@ -295,18 +286,16 @@ static void silence_alone_costs_a_write_neither_handoffs_nor_room(void **state)
     assert_int_equal(wait_for(8 * SECOND).bits, set_of("012").bits);
 }
 
-static void among_busy_hosts_a_put_waits_a_second_for_a_member(void **state)
+static void among_busy_hosts_a_put_waits_a_second_for_a_member(void **)
 {
-    (void)state;
     begin(HANDOFF_OF_WRITE, VALUE);
     ask->plan.are_hosts_busy = true;
     acknowledge(set_of("0123"));
     assert_int_equal(voters_count(wait_for(ASK_PATIENCE_NS)), HOLDER_COUNT);
 }
 
-static void a_put_waits_for_a_busy_member_and_only_a_move_waits_for_a_lost_one(void **state)
+static void a_put_waits_for_a_busy_member_and_only_a_move_waits_for_a_lost_one(void **)
 {
-    (void)state;
     for (enum handoff_cause cause = HANDOFF_OF_WRITE_BACK; cause <= HANDOFF_OF_MOVE; cause++) {
         enum { FULL, BUSY, LOST };
         for (unsigned fault = FULL; fault <= LOST; fault++) {
@@ -323,9 +312,8 @@ static void a_put_waits_for_a_busy_member_and_only_a_move_waits_for_a_lost_one(v
     }
 }
 
-static void a_holder_that_is_busy_or_lost_or_late_is_replaced(void **state)
+static void a_holder_that_is_busy_or_lost_or_late_is_replaced(void **)
 {
-    (void)state;
     enum { BUSY, LOST, LATE };
     for (unsigned fault = BUSY; fault <= LATE; fault++) {
         struct voters holders = begin_without_others(HANDOFF_OF_WRITE, "0123");
@@ -342,9 +330,8 @@ static void a_holder_that_is_busy_or_lost_or_late_is_replaced(void **state)
     }
 }
 
-static void a_holder_that_has_lost_the_entry_is_sent_its_own_fragment_again(void **state)
+static void a_holder_that_has_lost_the_entry_is_sent_its_own_fragment_again(void **)
 {
-    (void)state;
     begin_without_others(HANDOFF_OF_WRITE, "012");
     acknowledge(set_of("01"));
     script_refuse(2, REPLY_INVALID);
@@ -354,9 +341,8 @@ static void a_holder_that_has_lost_the_entry_is_sent_its_own_fragment_again(void
     assert_int_equal(ask->state, ASK_DONE);
 }
 
-static void a_repeated_request_without_handoffs_has_the_members_own_fragment(void **state)
+static void a_repeated_request_without_handoffs_has_the_members_own_fragment(void **)
 {
-    (void)state;
     begin(HANDOFF_OF_WRITE, VALUE);
     acknowledge(set_of("0"));
     ask_want(ask, 0);
@@ -364,9 +350,8 @@ static void a_repeated_request_without_handoffs_has_the_members_own_fragment(voi
     assert_false(sent_to(0).lacks_own);
 }
 
-static void a_member_that_has_trimmed_the_tag_counts_as_a_holder_and_is_sent_nothing(void **state)
+static void a_member_that_has_trimmed_the_tag_counts_as_a_holder_and_is_sent_nothing(void **)
 {
-    (void)state;
     for (unsigned trimming = 0; trimming < 4; trimming++) {
         reset();
         kept[trimming] = HANDOFFS_ALL;
@@ -383,9 +368,8 @@ static void a_member_that_has_trimmed_the_tag_counts_as_a_holder_and_is_sent_not
     assert_int_equal(take().bits, 0);
 }
 
-static void a_member_is_no_holder_for_itself(void **state)
+static void a_member_is_no_holder_for_itself(void **)
 {
-    (void)state;
     struct handoffs handoffs = {0};
     for (unsigned i = 2; i < N; i++)
         handoffs_add(&handoffs, i, set_of("4"));
@@ -393,9 +377,8 @@ static void a_member_is_no_holder_for_itself(void **state)
     assert_int_equal(handoffs_uncovered(&handoffs, asks.config.code, set_of("123"), set_of("0")).bits, 0);
 }
 
-static void a_larger_promise_ends_a_put_unless_that_can_do_without_the_member(void **state)
+static void a_larger_promise_ends_a_put_unless_that_can_do_without_the_member(void **)
 {
-    (void)state;
     asks.config.kind = POOL_DECIDED;
     begin(HANDOFF_OF_WRITE, VALUE);
     script_refuse(4, REPLY_OVERTAKEN);
@@ -414,9 +397,8 @@ static void a_larger_promise_ends_a_put_unless_that_can_do_without_the_member(vo
     }
 }
 
-static void without_enough_holders_a_client_waits_and_a_move_gives_up(void **state)
+static void without_enough_holders_a_client_waits_and_a_move_gives_up(void **)
 {
-    (void)state;
     static const struct {
         enum pool_kind kind;
         enum reply_status of_holder, of_late;
@@ -436,9 +418,8 @@ static void without_enough_holders_a_client_waits_and_a_move_gives_up(void **sta
     }
 }
 
-static void a_put_does_not_give_up_while_another_member_may_become_a_holder(void **state)
+static void a_put_does_not_give_up_while_another_member_may_become_a_holder(void **)
 {
-    (void)state;
     asks.config.kind = POOL_DECIDED;
     begin(HANDOFF_OF_WRITE, VALUE);
     acknowledge(set_of("012"));
@@ -450,9 +431,8 @@ static void a_put_does_not_give_up_while_another_member_may_become_a_holder(void
     assert_true(ask->state == ASK_DONE && holders_of(4).bits == set_of("123").bits);
 }
 
-static void a_write_back_to_members_that_never_answer_ends_by_handoffs(void **state)
+static void a_write_back_to_members_that_never_answer_ends_by_handoffs(void **)
 {
-    (void)state;
     script_begin_put(VALUE, set_of("012"));
     assert_true(ask->wake_ns <= world.now_ns && take().bits == set_of("34").bits);
     script_pass(0);
@@ -460,9 +440,8 @@ static void a_write_back_to_members_that_never_answer_ends_by_handoffs(void **st
     assert_int_equal(ask->state, ASK_DONE);
 }
 
-static void a_move_hears_all_members_and_then_prefers_the_new_ones_as_holders(void **state)
+static void a_move_hears_all_members_and_then_prefers_the_new_ones_as_holders(void **)
 {
-    (void)state;
     for (unsigned preferred = 1; preferred < 4; preferred++) {
         reset();
         asks.options.absent = set_of("4");
@@ -479,9 +458,8 @@ static void a_move_hears_all_members_and_then_prefers_the_new_ones_as_holders(vo
     }
 }
 
-static void a_move_needs_the_fragment_of_a_late_member_or_k_others(void **state)
+static void a_move_needs_the_fragment_of_a_late_member_or_k_others(void **)
 {
-    (void)state;
     const char *const at_hand[] = {"", "01", "012", "4"};
     for (unsigned i = 0; i < 4; i++) {
         reset();
@@ -495,9 +473,8 @@ static void a_move_needs_the_fragment_of_a_late_member_or_k_others(void **state)
     }
 }
 
-static void a_request_needs_memory_only_to_join_fragments_or_to_compute_one(void **state)
+static void a_request_needs_memory_only_to_join_fragments_or_to_compute_one(void **)
 {
-    (void)state;
     enum { SINGLE, JOINED, COMPUTED };
     for (unsigned form = SINGLE; form <= COMPUTED; form++) {
         struct request request;
@@ -514,9 +491,8 @@ static void a_request_needs_memory_only_to_join_fragments_or_to_compute_one(void
 }
 
 /* Three fragments of the largest value are two bytes too large, and those of a smaller one just fit. */
-static void no_request_is_larger_than_the_largest_value(void **state)
+static void no_request_is_larger_than_the_largest_value(void **)
 {
-    (void)state;
     for (unsigned fits = 0; fits <= 1; fits++) {
         reset();
         asks.options.absent = set_of("34");
@@ -542,18 +518,16 @@ static void hold(struct tag tag, const char *own, const char *holders, const cha
     slice_unref(&value);
 }
 
-static int open_hosts(void **state)
+static int open_hosts(void **)
 {
-    (void)state;
     asks_open("ec:3+2", 4);
     asks.options.asks_all = true;
     asks.options.hedge_ns_max = UINT64_MAX;
     return 0;
 }
 
-static int close_hosts(void **state)
+static int close_hosts(void **)
 {
-    (void)state;
     asks_close();
     return 0;
 }
@@ -573,9 +547,8 @@ static unsigned read_from(const char *members, struct tag tag)
     return count;
 }
 
-static void any_three_members_deliver_the_value_with_one_request_for_each_handoff(void **state)
+static void any_three_members_deliver_the_value_with_one_request_for_each_handoff(void **)
 {
-    (void)state;
     const char *const members[] = {"012", "013", "024", "123", "034", "134", "234"};
     hold(TAG, "012", "012", "34");
     for (unsigned i = 0; i < 7; i++) {
@@ -585,9 +558,8 @@ static void any_three_members_deliver_the_value_with_one_request_for_each_handof
     }
 }
 
-static void one_member_with_an_empty_value_is_enough(void **state)
+static void one_member_with_an_empty_value_is_enough(void **)
 {
-    (void)state;
     const struct tag empty = {6, 1};
     hold(TAG, "01234", "", "");
     hold(empty, "012", "", "");
@@ -595,9 +567,8 @@ static void one_member_with_an_empty_value_is_enough(void **state)
     assert_int_equal(ask->round_count, 1);
 }
 
-static void handoffs_of_another_tag_are_not_mixed_in(void **state)
+static void handoffs_of_another_tag_are_not_mixed_in(void **)
 {
-    (void)state;
     const struct tag later = {8, 1};
     hold(TAG, "012", "012", "34");
     hold(later, "012", "012", "34");
@@ -623,9 +594,8 @@ static bool host_0_sends_no_handoffs(unsigned host_index, const struct request *
     return host_index != 0 || !request->get_data.handoff.bits;
 }
 
-static void another_holder_is_asked_if_one_does_not_deliver(void **state)
+static void another_holder_is_asked_if_one_does_not_deliver(void **)
 {
-    (void)state;
     hold(TAG, "0123", "012", "4");
     for (unsigned fault = HOLLOW; fault <= BUSY + 1; fault++) {
         unsigned second_count = 0;
@@ -642,9 +612,8 @@ static void another_holder_is_asked_if_one_does_not_deliver(void **state)
     }
 }
 
-static void a_value_whose_handoffs_are_all_hollow_is_lost_with_its_members(void **state)
+static void a_value_whose_handoffs_are_all_hollow_is_lost_with_its_members(void **)
 {
-    (void)state;
     hold(TAG, "012", "", "");
     for (unsigned i = 0; i < 3; i++)
         store_set_quota(world_host(i)->store, 1, 0);

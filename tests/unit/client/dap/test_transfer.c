@@ -43,9 +43,8 @@ static void assert_all_given(unsigned members)
     assert_int_equal(given, UINT32_MAX);
 }
 
-static void slices_are_given_to_those_that_must_receive_once_all_were_asked(void **state)
+static void slices_are_given_to_those_that_must_receive_once_all_were_asked(void **)
 {
-    (void)state;
     script_open("repl:5");
     begin_transfer(1 << 3);
     for (unsigned i = 0; i < 5; i++) {
@@ -59,9 +58,8 @@ static void slices_are_given_to_those_that_must_receive_once_all_were_asked(void
     script_close();
 }
 
-static void slices_are_shared_evenly(void **state)
+static void slices_are_shared_evenly(void **)
 {
-    (void)state;
     script_open("repl:5");
     for (unsigned preferred = 0; preferred < 32; preferred++) {
         begin_transfer(preferred);
@@ -79,9 +77,8 @@ static void slices_are_shared_evenly(void **state)
     script_close();
 }
 
-static void a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing(void **state)
+static void a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(1 << 0);
     report(1, (struct transfer_progress){0});
@@ -94,9 +91,8 @@ static void a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing(void
     script_close();
 }
 
-static void what_an_earlier_reconfigurer_gave_out_stays_there(void **state)
+static void what_an_earlier_reconfigurer_gave_out_stays_there(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 0x0000ffff, .parts_moved = 0x000000ff});
@@ -111,9 +107,8 @@ static void what_an_earlier_reconfigurer_gave_out_stays_there(void **state)
     script_close();
 }
 
-static void a_silent_workers_parts_go_to_others(void **state)
+static void a_silent_workers_parts_go_to_others(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(3);
     for (unsigned i = 0; i < 3; i++)
@@ -141,9 +136,8 @@ static void a_silent_workers_parts_go_to_others(void **state)
     script_close();
 }
 
-static void it_is_done_when_every_slice_is_moved_by_somebody(void **state)
+static void it_is_done_when_every_slice_is_moved_by_somebody(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(7);
     for (unsigned i = 0; i < 3; i++)
@@ -165,9 +159,8 @@ static void it_is_done_when_every_slice_is_moved_by_somebody(void **state)
     script_close();
 }
 
-static void one_that_was_found_done_needs_no_worker(void **state)
+static void one_that_was_found_done_needs_no_worker(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 0xffff, .parts_moved = 0xffff});
@@ -177,9 +170,8 @@ static void one_that_was_found_done_needs_no_worker(void **state)
     script_close();
 }
 
-static void earlier_progress_counts_when_a_quorum_has_answered_and_the_others_had_a_second(void **state)
+static void earlier_progress_counts_when_a_quorum_has_answered_and_the_others_had_a_second(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     begin_transfer(0);
     report(0, (struct transfer_progress){.parts_given = UINT32_MAX, .parts_moved = UINT32_MAX});
@@ -195,9 +187,8 @@ static void earlier_progress_counts_when_a_quorum_has_answered_and_the_others_ha
     script_close();
 }
 
-static void beside_a_restored_worker_the_progress_of_others_does_not_count(void **state)
+static void beside_a_restored_worker_the_progress_of_others_does_not_count(void **)
 {
-    (void)state;
     for (unsigned restored = 0; restored < 3; restored++) {
         script_open("repl:3");
         begin_transfer(0);
@@ -211,9 +202,8 @@ static void beside_a_restored_worker_the_progress_of_others_does_not_count(void 
 }
 
 /* The rate limit is sent only once, because another admin may change it or pause the transfer later. */
-static void workers_are_polled_and_told_the_pace_once(void **state)
+static void workers_are_polled_and_told_the_pace_once(void **)
 {
-    (void)state;
     script_open("repl:3");
     script.question = (struct config_question){
         .descriptor = asks.successor, .preferred = {7}, .sets_pace = true, .is_paused = true, .bytes_per_s = 12345};
@@ -236,9 +226,8 @@ static void workers_are_polled_and_told_the_pace_once(void **state)
     script_close();
 }
 
-static void progress_is_that_of_all_workers(void **state)
+static void progress_is_that_of_all_workers(void **)
 {
-    (void)state;
     script_open("repl:3");
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 3, .parts_moved = 1, .register_count = 10, .bytes = 100});
@@ -285,9 +274,8 @@ static unsigned register_last(struct voters knowing)
  * A member that lost its disk is detected even if others lost theirs, up to the code's tolerance. Those others accept
  * any incarnation, as do members that were down at the first registration.
  */
-static void an_incarnation_is_remembered_by_enough(void **state)
+static void an_incarnation_is_remembered_by_enough(void **)
 {
-    (void)state;
     char text[CODE_TEXT_BYTES];
     for (unsigned n = 2; n <= MEMBER_COUNT_MAX; n++) {
         for (unsigned k = 1; k <= n; k++) {
@@ -305,9 +293,8 @@ static void an_incarnation_is_remembered_by_enough(void **state)
     }
 }
 
-static void emptied_members_do_not_outvote_one_that_has_its_data(void **state)
+static void emptied_members_do_not_outvote_one_that_has_its_data(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script.question =
         (struct config_question){.registration = {.host = asks.config.members[4].id, .incarnation = 4711}};
@@ -321,9 +308,8 @@ static void emptied_members_do_not_outvote_one_that_has_its_data(void **state)
     script_close();
 }
 
-static void the_limit_of_a_transfer_is_the_one_that_was_reported_last(void **state)
+static void the_limit_of_a_transfer_is_the_one_that_was_reported_last(void **)
 {
-    (void)state;
     const struct config_question question = {.progress = {{.bytes_per_s = 1000}, {.bytes_per_s = 0}},
                                              .heard_ns = {1, 2}};
     assert_int_equal(config_ask_progress(&question, 1).bytes_per_s, 1000);

@@ -14,9 +14,8 @@
 
 /* ---------------------------------------------------------------- whom it asks */
 
-static void a_fast_quorum_or_else_all_are_asked_for_tags_and_k_fast_ones_for_a_fragment(void **state)
+static void a_fast_quorum_or_else_all_are_asked_for_tags_and_k_fast_ones_for_a_fragment(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned slow = 0; slow < 32; slow++) {
         script_reset();
@@ -39,9 +38,8 @@ static void a_fast_quorum_or_else_all_are_asked_for_tags_and_k_fast_ones_for_a_f
     script_close();
 }
 
-static void a_register_that_was_never_written_is_known_at_the_quorum(void **state)
+static void a_register_that_was_never_written_is_known_at_the_quorum(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_begin_get(true);
     script_take();
@@ -51,9 +49,8 @@ static void a_register_that_was_never_written_is_known_at_the_quorum(void **stat
     script_close();
 }
 
-static void a_silent_member_is_replaced_after_the_hedge_by_exactly_one(void **state)
+static void a_silent_member_is_replaced_after_the_hedge_by_exactly_one(void **)
 {
-    (void)state;
     script_open("rs:9,5"); /* quorum 7, tolerates 2 */
     script_hold_all(3);
     script_begin_get(true);
@@ -104,9 +101,8 @@ static void a_large_fragment_has_the_time_that_its_bytes_take(void **state)
     }
 }
 
-static void the_late_one_may_still_be_the_first_to_answer(void **state)
+static void the_late_one_may_still_be_the_first_to_answer(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script_begin_get(true);
@@ -120,9 +116,8 @@ static void the_late_one_may_still_be_the_first_to_answer(void **state)
     script_close();
 }
 
-static void on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_again(void **state)
+static void on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_again(void **)
 {
-    (void)state;
     script_open("repl:3");
     script_hold_all(3);
     asks.options.hedge_ns = 1000;
@@ -144,9 +139,8 @@ static void on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_aga
     script_close();
 }
 
-static void fragments_that_stay_late_are_asked_for_ever_less_often(void **state)
+static void fragments_that_stay_late_are_asked_for_ever_less_often(void **)
 {
-    (void)state;
     script_open("repl:3");
     script_hold_all(3);
     script_begin_get(true);
@@ -165,9 +159,8 @@ static void fragments_that_stay_late_are_asked_for_ever_less_often(void **state)
     script_close();
 }
 
-static void one_that_can_not_be_reached_is_replaced_at_once(void **state)
+static void one_that_can_not_be_reached_is_replaced_at_once(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* Members 0 and 1 do not list the tag; of 2, 3 and 4, two are asked for it later. */
     for (unsigned i = 1; i < 5; i++)
@@ -191,9 +184,8 @@ static void one_that_can_not_be_reached_is_replaced_at_once(void **state)
     script_close();
 }
 
-static void nobody_who_can_be_reached_is_no_reason_to_spin(void **state)
+static void nobody_who_can_be_reached_is_no_reason_to_spin(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script_begin_get(true);
@@ -224,9 +216,8 @@ static void nobody_who_can_be_reached_is_no_reason_to_spin(void **state)
     script_close();
 }
 
-static void a_busy_member_is_replaced_at_once(void **state)
+static void a_busy_member_is_replaced_at_once(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script_begin_get(true);
@@ -244,9 +235,8 @@ static void a_busy_member_is_replaced_at_once(void **state)
 
 /* ---------------------------------------------------------------- complete or to be written back */
 
-static void fewer_than_q_holders_must_be_written_back(void **state)
+static void fewer_than_q_holders_must_be_written_back(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -263,9 +253,8 @@ static void fewer_than_q_holders_must_be_written_back(void **state)
     script_close();
 }
 
-static void one_who_knows_that_it_is_confirmed_is_enough(void **state)
+static void one_who_knows_that_it_is_confirmed_is_enough(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -278,9 +267,8 @@ static void one_who_knows_that_it_is_confirmed_is_enough(void **state)
     script_close();
 }
 
-static void a_successor_shown_by_one_of_the_holders_forbids_the_short_way(void **state)
+static void a_successor_shown_by_one_of_the_holders_forbids_the_short_way(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script_begin_get(true);
@@ -298,9 +286,8 @@ static void a_successor_shown_by_one_of_the_holders_forbids_the_short_way(void *
     script_close();
 }
 
-static void confirmations_go_to_members_that_have_something_to_drop(void **state)
+static void confirmations_go_to_members_that_have_something_to_drop(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* Completed by another operation, which sends the confirmations. */
     script_hold_all(3);
@@ -339,9 +326,8 @@ static void confirmations_go_to_members_that_have_something_to_drop(void **state
 
 /* ---------------------------------------------------------------- stat */
 
-static void a_stat_moves_no_fragment_if_the_tag_is_complete(void **state)
+static void a_stat_moves_no_fragment_if_the_tag_is_complete(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script_begin_get(false);
@@ -354,9 +340,8 @@ static void a_stat_moves_no_fragment_if_the_tag_is_complete(void **state)
     script_close();
 }
 
-static void a_stat_that_must_write_back_fetches_k_fragments(void **state)
+static void a_stat_that_must_write_back_fetches_k_fragments(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 1; i < 4; i++)
         script_hold(i, 3);
@@ -373,9 +358,8 @@ static void a_stat_that_must_write_back_fetches_k_fragments(void **state)
     script_close();
 }
 
-static void a_stat_of_nothing_that_must_be_written_back_ends(void **state)
+static void a_stat_of_nothing_that_must_be_written_back_ends(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned deleted = 0; deleted <= 1; deleted++) {
         script_reset();
@@ -395,9 +379,8 @@ static void a_stat_of_nothing_that_must_be_written_back_ends(void **state)
 
 /* ---------------------------------------------------------------- when nothing can be had */
 
-static void undecided_it_asks_again_after_short_delays(void **state)
+static void undecided_it_asks_again_after_short_delays(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* Completed, and dropped everywhere for something that is nowhere yet. */
     for (unsigned i = 0; i < 5; i++)
@@ -425,9 +408,8 @@ static void undecided_it_asks_again_after_short_delays(void **state)
     script_close();
 }
 
-static void what_was_dropped_between_list_and_fetch_begins_the_question_again(void **state)
+static void what_was_dropped_between_list_and_fetch_begins_the_question_again(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 0; i < 5; i++) {
         script_hold(i, 3);
@@ -449,9 +431,8 @@ static void what_was_dropped_between_list_and_fetch_begins_the_question_again(vo
     script_close();
 }
 
-static void an_answer_to_an_older_question_says_nothing_about_a_newer_one(void **state)
+static void an_answer_to_an_older_question_says_nothing_about_a_newer_one(void **)
 {
-    (void)state;
     script_open("rs:4,2"); /* quorum 3 */
     /* 3 has completed; 4 arrives at two members while 3 is fetched, so 4 is wanted from member 3 instead. */
     for (unsigned i = 0; i < 4; i++)
@@ -483,9 +464,8 @@ static void an_answer_to_an_older_question_says_nothing_about_a_newer_one(void *
     script_close();
 }
 
-static void what_a_member_has_dropped_is_not_waited_for(void **state)
+static void what_a_member_has_dropped_is_not_waited_for(void **)
 {
-    (void)state;
     script_open("rs:4,2"); /* quorum 3 */
     for (unsigned i = 0; i < 4; i++)
         script_hold(i, 3);
@@ -511,9 +491,8 @@ static void what_a_member_has_dropped_is_not_waited_for(void **state)
     script_close();
 }
 
-static void what_was_dropped_for_something_newer_is_not_called_lost(void **state)
+static void what_was_dropped_for_something_newer_is_not_called_lost(void **)
 {
-    (void)state;
     script_open("rs:6,2");
     script_hold_all(3);
     for (unsigned i = 0; i < 5; i++)
@@ -541,9 +520,8 @@ static void what_was_dropped_for_something_newer_is_not_called_lost(void **state
     script_close();
 }
 
-static void what_the_silent_once_said_does_not_block_for_ever(void **state)
+static void what_the_silent_once_said_does_not_block_for_ever(void **)
 {
-    (void)state;
     script_open("rs:4,2"); /* quorum 3 */
     /* 5 was abandoned at 0 and 1, which have dropped it since; 3 has completed at 1, 2 and 3. */
     script.made[0].trimmed = script.made[1].trimmed = tag_of(5);
@@ -561,9 +539,8 @@ static void what_the_silent_once_said_does_not_block_for_ever(void **state)
     script_close();
 }
 
-static void a_fetch_under_way_is_not_cut_off_by_an_older_plan(void **state)
+static void a_fetch_under_way_is_not_cut_off_by_an_older_plan(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     asks.options.hedge_ns = 2 * MS;
     /* Nothing decodes for the moment: to be asked again in a while... */
@@ -592,9 +569,8 @@ static void a_fetch_under_way_is_not_cut_off_by_an_older_plan(void **state)
 
 /* ---------------------------------------------------------------- judging */
 
-static void absurd_lists_are_no_vote(void **state)
+static void absurd_lists_are_no_vote(void **)
 {
-    (void)state;
     script_open("repl:3");
     for (unsigned kind = 0; kind < 5; kind++) {
         script_reset();
@@ -624,9 +600,8 @@ static void absurd_lists_are_no_vote(void **state)
     script_close();
 }
 
-static void too_many_tags_to_remember_never_make_it_forget_a_completed_one(void **state)
+static void too_many_tags_to_remember_never_make_it_forget_a_completed_one(void **)
 {
-    (void)state;
     script_open("rs:32,20");
     script_begin_get(true);
     script_take();

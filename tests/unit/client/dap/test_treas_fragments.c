@@ -11,9 +11,8 @@
 
 #include <cmocka.h>
 
-static void a_fragment_that_rotted_on_its_member_is_replaced(void **state)
+static void a_fragment_that_rotted_on_its_member_is_replaced(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script.made[1].held[0].is_rotten = true;
@@ -29,9 +28,8 @@ static void a_fragment_that_rotted_on_its_member_is_replaced(void **state)
     script_close();
 }
 
-static void a_fragment_damaged_on_its_way_is_found_by_its_checksum(void **state)
+static void a_fragment_damaged_on_its_way_is_found_by_its_checksum(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned bent = 0; bent < 3; bent++) {
         script_reset();
@@ -49,9 +47,8 @@ static void a_fragment_damaged_on_its_way_is_found_by_its_checksum(void **state)
     script_close();
 }
 
-static void a_wrong_fragment_with_a_right_checksum_is_found_by_leaving_one_out(void **state)
+static void a_wrong_fragment_with_a_right_checksum_is_found_by_leaving_one_out(void **)
 {
-    (void)state;
     script_open("rs:6,3");
     for (unsigned wrong = 0; wrong < 6; wrong++) {
         for (unsigned silent = 0; silent < 6; silent++) {
@@ -71,9 +68,8 @@ static void a_wrong_fragment_with_a_right_checksum_is_found_by_leaving_one_out(v
     script_close();
 }
 
-static void the_one_more_fragment_is_asked_for_once(void **state)
+static void the_one_more_fragment_is_asked_for_once(void **)
 {
-    (void)state;
     script_open("rs:6,3");
     script_hold_all(3);
     script.made[0].held[0].is_wrong = true;
@@ -94,9 +90,8 @@ static void the_one_more_fragment_is_asked_for_once(void **state)
     script_close();
 }
 
-static void a_member_that_answers_late_may_bring_the_one_more_fragment(void **state)
+static void a_member_that_answers_late_may_bring_the_one_more_fragment(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -113,9 +108,8 @@ static void a_member_that_answers_late_may_bring_the_one_more_fragment(void **st
     script_close();
 }
 
-static void once_the_wrong_one_is_named_no_more_fragments_are_needed(void **state)
+static void once_the_wrong_one_is_named_no_more_fragments_are_needed(void **)
 {
-    (void)state;
     script_open("rs:6,2"); /* quorum 4 */
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -129,9 +123,8 @@ static void once_the_wrong_one_is_named_no_more_fragments_are_needed(void **stat
     script_close();
 }
 
-static void what_comes_after_the_value_was_put_together_is_not_written_back(void **state)
+static void what_comes_after_the_value_was_put_together_is_not_written_back(void **)
 {
-    (void)state;
     script_open("rs:6,2");
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -156,9 +149,8 @@ static void what_comes_after_the_value_was_put_together_is_not_written_back(void
     script_close();
 }
 
-static void what_was_left_over_when_the_value_was_put_together_is_not_written_back(void **state)
+static void what_was_left_over_when_the_value_was_put_together_is_not_written_back(void **)
 {
-    (void)state;
     script_open("rs:6,2");
     for (unsigned i = 0; i < 3; i++)
         script_hold(i, 3);
@@ -199,9 +191,8 @@ static void shorten_value(size_t value_bytes)
 }
 
 /* Of 2 bytes in 3 data fragments, the last one is nothing but padding, which the value's digest does not cover. */
-static void damage_where_the_value_has_ended_gets_into_no_other_fragment(void **state)
+static void damage_where_the_value_has_ended_gets_into_no_other_fragment(void **)
 {
-    (void)state;
     script_open("rs:7,3");
     shorten_value(2);
     for (unsigned run = 0; run < 4; run++) {
@@ -227,9 +218,8 @@ static void damage_where_the_value_has_ended_gets_into_no_other_fragment(void **
     script_close();
 }
 
-static void two_values_under_one_tag_are_never_mixed(void **state)
+static void two_values_under_one_tag_are_never_mixed(void **)
 {
-    (void)state;
     script_open("rs:4,2");
     /* Any two fragments of one value, and whatever comes first; the values are of one size, or not. */
     for (unsigned other = 4; other <= 5; other++) {
@@ -251,9 +241,8 @@ static void two_values_under_one_tag_are_never_mixed(void **state)
     script_close();
 }
 
-static void too_few_intact_fragments_are_told_when_all_members_have_answered(void **state)
+static void too_few_intact_fragments_are_told_when_all_members_have_answered(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned kind = 0; kind < 3; kind++) {
         for (unsigned silent = 0; silent <= 1; silent++) {
@@ -275,9 +264,8 @@ static void too_few_intact_fragments_are_told_when_all_members_have_answered(voi
     script_close();
 }
 
-static void a_member_without_the_configuration_must_say_so_after_the_last_change_of_a_list(void **state)
+static void a_member_without_the_configuration_must_say_so_after_the_last_change_of_a_list(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     for (unsigned is_early = 0; is_early <= 1; is_early++) {
         script_reset();
@@ -296,9 +284,8 @@ static void a_member_without_the_configuration_must_say_so_after_the_last_change
     script_close();
 }
 
-static void what_was_damaged_on_its_way_can_be_had_in_another_round(void **state)
+static void what_was_damaged_on_its_way_can_be_had_in_another_round(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     /* One never got it and one does not answer, so that each of the three fragments is needed; each is bent once. */
@@ -317,9 +304,8 @@ static void what_was_damaged_on_its_way_can_be_had_in_another_round(void **state
     script_close();
 }
 
-static void nothing_is_called_lost_while_a_member_is_only_busy(void **state)
+static void nothing_is_called_lost_while_a_member_is_only_busy(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     script_hold_all(3);
     script.made[0].held[0].flags = script.made[1].held[0].flags = ENTRY_DAMAGED;
@@ -341,9 +327,8 @@ static void nothing_is_called_lost_while_a_member_is_only_busy(void **state)
     script_close();
 }
 
-static void a_damaged_fragment_of_an_abandoned_write_is_no_corruption(void **state)
+static void a_damaged_fragment_of_an_abandoned_write_is_no_corruption(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* 2 has completed and been dropped by two for a newer 3, which has not arrived everywhere yet; nothing can be had
      * for the moment, but nothing is lost. 5 was abandoned, and its one fragment rots. */
@@ -364,9 +349,8 @@ static void a_damaged_fragment_of_an_abandoned_write_is_no_corruption(void **sta
     script_close();
 }
 
-static void an_abandoned_write_that_can_not_be_read_blocks_nobody(void **state)
+static void an_abandoned_write_that_can_not_be_read_blocks_nobody(void **)
 {
-    (void)state;
     script_open("rs:5,3");
     /* 3 has completed. 5 was abandoned on three members, one of which has lost its fragment: the four that answer first
      * cannot tell whether it has completed, all five can. */

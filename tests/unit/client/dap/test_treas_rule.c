@@ -227,17 +227,15 @@ static void run_all_states(const char *code, unsigned tag_count)
     script_close();
 }
 
-static void every_state_of_up_to_three_members_and_three_tags_is_answered_by_the_rule(void **state)
+static void every_state_of_up_to_three_members_and_three_tags_is_answered_by_the_rule(void **)
 {
-    (void)state;
     static const char *const codes[] = {"repl:1", "repl:2", "rs:2,2", "rs:3,1", "rs:3,2", "rs:3,3"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++)
         run_all_states(codes[i], 3);
 }
 
-static void every_state_of_four_members_and_two_tags_is_answered_by_the_rule(void **state)
+static void every_state_of_four_members_and_two_tags_is_answered_by_the_rule(void **)
 {
-    (void)state;
     static const char *const codes[] = {"repl:4", "rs:4,2", "rs:4,3"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++)
         run_all_states(codes[i], 2);
@@ -275,9 +273,8 @@ static void shuffle(struct random_source *random, unsigned *order, unsigned coun
     }
 }
 
-static void random_states_of_many_members_are_answered_by_the_rule(void **state)
+static void random_states_of_many_members_are_answered_by_the_rule(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "rs:5,2", "repl:5", "rs:6,4", "rs:7,3", "rs:9,5", "rs:9,8", "rs:4,3"};
     struct random_source random = test_random();
     for (unsigned which = 0; which < sizeof codes / sizeof codes[0]; which++) {
@@ -420,9 +417,8 @@ static void one_that_can_end_ends(struct random_source *random, unsigned silent_
         assert_true(script_read(z));
 }
 
-static void whatever_can_end_ends_and_is_right_in_a_bad_network(void **state)
+static void whatever_can_end_ends_and_is_right_in_a_bad_network(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "repl:3", "rs:7,3", "rs:9,5", "rs:6,6", "rs:4,2"};
     struct random_source random = test_random();
     for (unsigned which = 0; which < sizeof codes / sizeof codes[0]; which++) {

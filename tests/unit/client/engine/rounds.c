@@ -14,9 +14,8 @@ static bool is_open;
 static uint64_t running_id;
 static uint64_t last_request_ns;
 
-int rounds_close(void **state)
+int rounds_close(void **)
 {
-    (void)state;
     if (is_open)
         world_close();
     is_open = false;

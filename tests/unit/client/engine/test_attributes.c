@@ -21,9 +21,8 @@ static void show_later(unsigned host_index, struct reply *reply)
         reply->data.entries[i].lineage = lineage_slice(&later);
 }
 
-static void an_unknown_attribute_stops_reads_and_writes_of_its_key(void **state)
+static void an_unknown_attribute_stops_reads_and_writes_of_its_key(void **)
 {
-    (void)state;
     static const enum client_op_kind kinds[] = {CLIENT_GET, CLIENT_STAT, CLIENT_PUT, CLIENT_DEL};
     const struct tag tag = {1, 1};
     struct slice value = value_of(1, 100);

@@ -72,9 +72,8 @@ static void greet(uint64_t now_ns, unsigned peer_index, struct slice map)
 
 /* ---------------------------------------------------------------- before the cluster is known */
 
-static void seeds_that_never_answer_are_named_at_the_deadline(void **state)
+static void seeds_that_never_answer_are_named_at_the_deadline(void **)
 {
-    (void)state;
     open_client(4);
     const uint64_t id = submit(START_NS, "k", START_NS + 1000 * MS);
     /* Nothing to do before a seed is connected. */
@@ -103,9 +102,8 @@ static void seeds_that_never_answer_are_named_at_the_deadline(void **state)
     close_client();
 }
 
-static void a_map_of_nonsense_is_dropped_and_the_next_one_taken(void **state)
+static void a_map_of_nonsense_is_dropped_and_the_next_one_taken(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -154,9 +152,8 @@ static void greet_as_outvoted(uint64_t now_ns, struct slice map)
         client_receive(client, now_ns, 0, &reply);
 }
 
-static void an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second(void **state)
+static void an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -170,9 +167,8 @@ static void an_outvoted_seed_is_believed_only_after_the_others_have_had_a_second
     slice_unref(&map);
 }
 
-static void a_pause_of_the_program_does_not_favour_an_outvoted_seed(void **state)
+static void a_pause_of_the_program_does_not_favour_an_outvoted_seed(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     const uint64_t later_ns = START_NS + 60000 * MS;
     open_client(4);
@@ -191,9 +187,8 @@ static void a_pause_of_the_program_does_not_favour_an_outvoted_seed(void **state
     slice_unref(&map);
 }
 
-static void another_version_at_every_seed_is_told_at_once(void **state)
+static void another_version_at_every_seed_is_told_at_once(void **)
 {
-    (void)state;
     open_client(4);
     client_peer_up(client, START_NS, 0);
     client_peer_up(client, START_NS, 1);
@@ -207,9 +202,8 @@ static void another_version_at_every_seed_is_told_at_once(void **state)
     close_client();
 }
 
-static void old_seeds_end_the_wait_only_together_and_the_advice_comes_once(void **state)
+static void old_seeds_end_the_wait_only_together_and_the_advice_comes_once(void **)
 {
-    (void)state;
     open_client(4);
     client_peer_up(client, START_NS, 0);
     client_peer_up(client, START_NS, 1);
@@ -227,9 +221,8 @@ static void old_seeds_end_the_wait_only_together_and_the_advice_comes_once(void 
     close_client();
 }
 
-static void another_version_at_more_members_than_can_be_spared_is_told(void **state)
+static void another_version_at_more_members_than_can_be_spared_is_told(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -277,9 +270,8 @@ static void reply_to(unsigned peer_index, uint64_t id, enum message_kind kind, u
     client_receive(client, START_NS, peer_index, &reply);
 }
 
-static void replies_of_another_phase_or_kind_or_of_strangers_are_dropped(void **state)
+static void replies_of_another_phase_or_kind_or_of_strangers_are_dropped(void **)
 {
-    (void)state;
     open_connected();
     const uint64_t id = submit(START_NS, "k", UINT64_MAX);
     assert_int_equal(take_sends(START_NS), 3);
@@ -303,9 +295,8 @@ static void replies_of_another_phase_or_kind_or_of_strangers_are_dropped(void **
     close_client();
 }
 
-static void a_write_whose_put_never_left_has_no_effect(void **state)
+static void a_write_whose_put_never_left_has_no_effect(void **)
 {
-    (void)state;
     for (unsigned leaves = 0; leaves <= 1; leaves++) {
         open_connected();
         const struct client_op op = {.kind = CLIENT_DEL, .key = slice_borrow("k", 1), .deadline_ns = UINT64_MAX};
@@ -325,9 +316,8 @@ static void a_write_whose_put_never_left_has_no_effect(void **state)
     }
 }
 
-static void a_connection_that_comes_back_brings_what_was_unanswered_again(void **state)
+static void a_connection_that_comes_back_brings_what_was_unanswered_again(void **)
 {
-    (void)state;
     open_connected();
     const uint64_t id = submit(START_NS, "k", UINT64_MAX);
     assert_int_equal(take_sends(START_NS), 3);
@@ -345,9 +335,8 @@ static void a_connection_that_comes_back_brings_what_was_unanswered_again(void *
 
 /* ---------------------------------------------------------------- the rules of the interface */
 
-static void bad_arguments_change_nothing(void **state)
+static void bad_arguments_change_nothing(void **)
 {
-    (void)state;
     static char long_key[AREG_KEY_BYTES_MAX + 1];
     const struct slice key = slice_borrow("k", 1);
     const struct slice too_long = slice_borrow(long_key, sizeof long_key);
@@ -377,9 +366,8 @@ static void bad_arguments_change_nothing(void **state)
     buffer_unref(buffer);
 }
 
-static void past_the_limit_operations_are_refused_until_one_is_taken(void **state)
+static void past_the_limit_operations_are_refused_until_one_is_taken(void **)
 {
-    (void)state;
     open_client(3);
     uint64_t ids[3];
     for (unsigned i = 0; i < 3; i++)
@@ -397,9 +385,8 @@ static void past_the_limit_operations_are_refused_until_one_is_taken(void **stat
     close_client();
 }
 
-static void an_id_is_never_used_again(void **state)
+static void an_id_is_never_used_again(void **)
 {
-    (void)state;
     open_client(2);
     uint64_t last = 0;
     for (unsigned i = 0; i < 1000; i++) {
@@ -420,9 +407,8 @@ static void an_id_is_never_used_again(void **state)
     close_client();
 }
 
-static void an_outcome_does_not_wait_for_requests_that_nobody_takes(void **state)
+static void an_outcome_does_not_wait_for_requests_that_nobody_takes(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -446,9 +432,8 @@ static void an_outcome_does_not_wait_for_requests_that_nobody_takes(void **state
     slice_unref(&map);
 }
 
-static void a_long_list_of_silent_hosts_is_cut_off_cleanly(void **state)
+static void a_long_list_of_silent_hosts_is_cut_off_cleanly(void **)
 {
-    (void)state;
     static char addresses[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     const char *seeds[HOST_COUNT_MAX];
     for (unsigned count = 1; count <= HOST_COUNT_MAX; count += count < 8 ? 1 : 31) {
@@ -475,9 +460,8 @@ static void a_long_list_of_silent_hosts_is_cut_off_cleanly(void **state)
 
 /* ---------------------------------------------------------------- losses */
 
-static void only_what_was_sent_before_a_loss_and_has_no_answer_is_sent_again(void **state)
+static void only_what_was_sent_before_a_loss_and_has_no_answer_is_sent_again(void **)
 {
-    (void)state;
     open_connected();
     const uint64_t id = submit(START_NS, "k", UINT64_MAX);
     assert_int_equal(client_awaited_since(client, 2), 0);
@@ -501,9 +485,8 @@ static void only_what_was_sent_before_a_loss_and_has_no_answer_is_sent_again(voi
     close_client();
 }
 
-static void a_host_that_others_made_up_for_is_awaited_until_the_loss_is_known(void **state)
+static void a_host_that_others_made_up_for_is_awaited_until_the_loss_is_known(void **)
 {
-    (void)state;
     open_connected();
     const uint64_t id = submit(START_NS, "k", UINT64_MAX);
     assert_int_equal(take_sends(START_NS), 3);
@@ -518,9 +501,8 @@ static void a_host_that_others_made_up_for_is_awaited_until_the_loss_is_known(vo
     close_client();
 }
 
-static void a_greeting_is_awaited_like_any_request(void **state)
+static void a_greeting_is_awaited_like_any_request(void **)
 {
-    (void)state;
     open_client(4);
     client_peer_up(client, START_NS, 0);
     assert_int_equal(take_sends(START_NS), 1);
@@ -530,9 +512,8 @@ static void a_greeting_is_awaited_like_any_request(void **state)
     close_client();
 }
 
-static void an_idle_client_sleeps(void **state)
+static void an_idle_client_sleeps(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -546,9 +527,8 @@ static void an_idle_client_sleeps(void **state)
     slice_unref(&map);
 }
 
-static void a_key_that_no_pool_takes_is_a_bad_argument(void **state)
+static void a_key_that_no_pool_takes_is_a_bad_argument(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     open_client(4);
     client_peer_up(client, START_NS, 0);
@@ -590,9 +570,8 @@ static void *fail_a_long_queue(void *arg)
     return NULL;
 }
 
-static void a_long_queue_that_fails_needs_no_deep_stack(void **state)
+static void a_long_queue_that_fails_needs_no_deep_stack(void **)
 {
-    (void)state;
     struct slice map = map_of_three();
     pthread_attr_t attributes;
     pthread_t thread;

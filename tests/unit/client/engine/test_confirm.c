@@ -17,9 +17,8 @@ static struct client *client;
 static struct view view;
 
 /* A client that knows of three hosts, the members of the one view. */
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     static const char *const seeds[] = {"tcp://10.0.0.1:1", "tcp://10.0.0.2:1", "tcp://10.0.0.3:1"};
     const struct client_options options = {.random_seed = 1, .inflight_max = 1, .seeds = seeds, .seed_count = 3};
     client = client_create(&options, START_NS);
@@ -32,9 +31,8 @@ static int set_up(void **state)
     return client ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     client_destroy(client);
     assert_int_equal(view.reference_count, 1); /* all other references are released */
     return 0;
@@ -69,9 +67,8 @@ static unsigned take(uint64_t first_z, unsigned member_count)
     return count;
 }
 
-static void they_wait_for_their_time_or_for_a_ride(void **state)
+static void they_wait_for_their_time_or_for_a_ride(void **)
 {
-    (void)state;
     assert_int_equal(confirm_wake_ns(client), UINT64_MAX);
     add(1, START_NS);
     add(2, START_NS + 1000);
@@ -95,9 +92,8 @@ static void they_wait_for_their_time_or_for_a_ride(void **state)
     assert_int_equal(take(4, 3), 3);
 }
 
-static void a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_while(void **state)
+static void a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_while(void **)
 {
-    (void)state;
     const struct view other = {.config.member_count = 2, .peers = {1, 3}};
     add(1, START_NS);
     add(2, START_NS);
@@ -113,9 +109,8 @@ static void a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_
     assert_int_equal(client->confirmations.first, client->confirmations.end);
 }
 
-static void many_do_not_wait_and_too_many_are_dropped(void **state)
+static void many_do_not_wait_and_too_many_are_dropped(void **)
 {
-    (void)state;
     for (uint64_t z = 1; z <= CONFIRM_PENDING_MAX / 2; z++)
         add(z, START_NS);
     assert_int_equal(client->confirmations.ready, client->confirmations.first);
@@ -135,9 +130,8 @@ static void many_do_not_wait_and_too_many_are_dropped(void **state)
     }
 }
 
-static void what_is_for_nobody_or_nothing_is_not_kept(void **state)
+static void what_is_for_nobody_or_nothing_is_not_kept(void **)
 {
-    (void)state;
     struct slice key = slice_copy(slice_borrow("k", 1));
     confirm_later(client, &view, key, TAG_ZERO, voters_all(3), START_NS);
     confirm_later(client, &view, key, (struct tag){1, 1}, (struct voters){0}, START_NS);
@@ -145,9 +139,8 @@ static void what_is_for_nobody_or_nothing_is_not_kept(void **state)
     slice_unref(&key);
 }
 
-static void hosts_that_are_down_are_left_out(void **state)
+static void hosts_that_are_down_are_left_out(void **)
 {
-    (void)state;
     add(1, START_NS);
     confirm_ride(client, &view, START_NS);
     client->peers[1].is_up = false;
@@ -159,9 +152,8 @@ static void hosts_that_are_down_are_left_out(void **state)
     assert_int_equal(client->confirmations.first, client->confirmations.end);
 }
 
-static void what_waits_is_freed_with_the_client(void **state)
+static void what_waits_is_freed_with_the_client(void **)
 {
-    (void)state;
     for (uint64_t z = 1; z <= 10; z++)
         add(z, START_NS);
     struct client_send send;

@@ -28,9 +28,8 @@ static void expect_read(struct slice value, struct tag tag)
 
 /* ---------------------------------------------------------------- without rivals */
 
-static void a_write_claims_and_puts_and_a_read_takes_one_round(void **state)
+static void a_write_claims_and_puts_and_a_read_takes_one_round(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     rounds.takes_ns[0] = 6 * SECOND;
     rounds.takes_ns[1] = 5 * SECOND;
@@ -54,9 +53,8 @@ static void a_write_claims_and_puts_and_a_read_takes_one_round(void **state)
     assert_int_equal(world.done.value_bytes, 0);
 }
 
-static void a_register_that_the_handle_has_not_seen_costs_a_round_unless_the_claim_is_open(void **state)
+static void a_register_that_the_handle_has_not_seen_costs_a_round_unless_the_claim_is_open(void **)
 {
-    (void)state;
     const uint64_t z = UINT64_C(1) << 40;
     for (enum pool_kind kind = POOL_DECIDED; kind <= POOL_TRANSACTIONAL; kind++) {
         open_pool(kind);
@@ -71,9 +69,8 @@ static void a_register_that_the_handle_has_not_seen_costs_a_round_unless_the_cla
     }
 }
 
-static void the_first_ballot_is_above_the_tag_floor_and_above_a_base_that_is_plausible(void **state)
+static void the_first_ballot_is_above_the_tag_floor_and_above_a_base_that_is_plausible(void **)
 {
-    (void)state;
     const uint64_t implausible_z = UINT64_C(1) << 48;
     for (uint64_t z = implausible_z - 1; z <= implausible_z; z++) {
         open_pool(POOL_DECIDED);
@@ -88,9 +85,8 @@ static void the_first_ballot_is_above_the_tag_floor_and_above_a_base_that_is_pla
     assert_in_range(world.done.tag.z, 5001, 5050);
 }
 
-static void a_stale_write_leaves_no_promise_and_claims_nothing_once_it_knows_better(void **state)
+static void a_stale_write_leaves_no_promise_and_claims_nothing_once_it_knows_better(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     world_hold(0, "012", "k", (struct tag){1001, RIVAL_W}, old_value);
     EXPECT(put_on(rival_tag(1000)), AREG_ESTALE, "claim");
@@ -101,9 +97,8 @@ static void a_stale_write_leaves_no_promise_and_claims_nothing_once_it_knows_bet
     EXPECT(put(), AREG_OK, "claim, put");
 }
 
-static void a_put_declares_the_tags_between_the_found_one_and_its_ballot_dead(void **state)
+static void a_put_declares_the_tags_between_the_found_one_and_its_ballot_dead(void **)
 {
-    (void)state;
     const struct tag found[] = {{100, RIVAL_W}, {100, UINT64_MAX}};
     const struct tag dead_min[] = {{100, RIVAL_W + 1}, {101, 0}};
     for (unsigned i = 0; i < 2; i++) {
@@ -114,17 +109,15 @@ static void a_put_declares_the_tags_between_the_found_one_and_its_ballot_dead(vo
     }
 }
 
-static void a_write_fails_when_no_ballot_is_left(void **state)
+static void a_write_fails_when_no_ballot_is_left(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     world_hold(0, "012", "k", rival_tag(TAG_Z_MAX - 1), old_value);
     EXPECT(put(), AREG_ECORRUPT, "claim");
 }
 
-static void a_write_that_needs_a_transactional_pool_leaves_no_promise(void **state)
+static void a_write_that_needs_a_transactional_pool_leaves_no_promise(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     struct client_op op = put();
     op.access.ttl_ms = 1000;
@@ -144,9 +137,8 @@ static void show_unknown_attribute(unsigned host_index, struct reply *reply)
     reply->data.entries[0].lineage = lineage_slice(&lineage);
 }
 
-static void a_value_of_a_later_release_is_neither_read_nor_replaced(void **state)
+static void a_value_of_a_later_release_is_neither_read_nor_replaced(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     world_hold(0, "012", "k", rival_tag(100), old_value);
     world.on_reply = show_unknown_attribute;
@@ -157,9 +149,8 @@ static void a_value_of_a_later_release_is_neither_read_nor_replaced(void **state
 
 /* ---------------------------------------------------------------- denied claims */
 
-static void a_write_pauses_for_a_promise_without_its_put_and_after_its_second_denial(void **state)
+static void a_write_pauses_for_a_promise_without_its_put_and_after_its_second_denial(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     rival_claims();
     EXPECT(put(), AREG_OK, "claim, pause, claim, put");
@@ -182,9 +173,8 @@ static void lose_claims(struct client_op op, uint64_t round_ns)
     assert_int_equal(rounds.count, DENIAL_COUNT + 2);
 }
 
-static void pauses_and_the_steps_of_ballots_are_random_and_grow_up_to_a_limit(void **state)
+static void pauses_and_the_steps_of_ballots_are_random_and_grow_up_to_a_limit(void **)
 {
-    (void)state;
     const uint64_t round_ns = 10 * MS;
     uint64_t pause_ns_max = 0;
     uint64_t step_z_max = 0;
@@ -201,9 +191,8 @@ static void pauses_and_the_steps_of_ballots_are_random_and_grow_up_to_a_limit(vo
     assert_true(pause_ns_max > 33 * round_ns && step_z_max > 20000);
 }
 
-static void neither_an_outage_nor_a_near_deadline_is_spent_in_pauses(void **state)
+static void neither_an_outage_nor_a_near_deadline_is_spent_in_pauses(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     rival_claims();
     rounds.takes_ns[0] = (UINT64_C(1) << 32) + MS;
@@ -213,9 +202,8 @@ static void neither_an_outage_nor_a_near_deadline_is_spent_in_pauses(void **stat
     lose_claims(within(put(), 2 * SECOND), MS);
 }
 
-static void a_rival_gets_the_time_that_its_ballot_asks_for(void **state)
+static void a_rival_gets_the_time_that_its_ballot_asks_for(void **)
 {
-    (void)state;
     for (uint64_t digit = 0; digit < BALLOT_STEP_Z; digit++) {
         open_pool(POOL_DECIDED);
         world_promise(0, "012", "k", rival_tag(1000 + digit));
@@ -224,9 +212,8 @@ static void a_rival_gets_the_time_that_its_ballot_asks_for(void **state)
     }
 }
 
-static void a_rival_gets_that_time_once_and_at_most_half_of_what_is_left(void **state)
+static void a_rival_gets_that_time_once_and_at_most_half_of_what_is_left(void **)
 {
-    (void)state;
     for (uint64_t digit = 1; digit <= 9; digit += 8) {
         open_pool(POOL_DECIDED);
         world_hold(0, "0", "k", rival_tag(100), old_value);
@@ -240,9 +227,8 @@ static void a_rival_gets_that_time_once_and_at_most_half_of_what_is_left(void **
 
 /* ---------------------------------------------------------------- overtaken puts */
 
-static void an_overtaken_put_keeps_its_version_and_asks_for_twice_its_time(void **state)
+static void an_overtaken_put_keeps_its_version_and_asks_for_twice_its_time(void **)
 {
-    (void)state;
     static const struct {
         uint64_t put_ns;
         unsigned digit;
@@ -258,9 +244,8 @@ static void an_overtaken_put_keeps_its_version_and_asks_for_twice_its_time(void 
     }
 }
 
-static void a_write_stops_being_polite_after_two_pauses(void **state)
+static void a_write_stops_being_polite_after_two_pauses(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     world_hold(0, "012", "k", rival_tag(1), old_value);
     rounds.before[1] = rounds.before[4] = rival_claims;
@@ -292,9 +277,8 @@ static void rival_begins_to_build_on_the_put(void)
     build_on_the_put("0", (struct attributes){0});
 }
 
-static void an_overtaken_put_has_succeeded_once_a_value_that_was_built_on_it_is_complete(void **state)
+static void an_overtaken_put_has_succeeded_once_a_value_that_was_built_on_it_is_complete(void **)
 {
-    (void)state;
     for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
         open_pool(POOL_DECIDED);
         rounds.before[1] = rival_claims_the_others;
@@ -306,9 +290,8 @@ static void an_overtaken_put_has_succeeded_once_a_value_that_was_built_on_it_is_
     }
 }
 
-static void an_overtaken_put_that_a_rival_has_ignored_is_stale_or_takes_a_new_version(void **state)
+static void an_overtaken_put_that_a_rival_has_ignored_is_stale_or_takes_a_new_version(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     rounds.before[1] = rival_writes;
     EXPECT(put_on(TAG_ZERO), AREG_ESTALE, "claim, put, pause, look");
@@ -327,9 +310,8 @@ static bool is_no_late_put(unsigned host_index, const struct request *request)
     return request->kind != MESSAGE_PUT_DATA || rounds.count <= 2;
 }
 
-static void an_unknown_outcome_names_the_version_only_if_there_is_one(void **state)
+static void an_unknown_outcome_names_the_version_only_if_there_is_one(void **)
 {
-    (void)state;
     for (unsigned has_two = 0; has_two <= 1; has_two++) {
         open_pool(POOL_DECIDED);
         rounds.before[1] = has_two ? rival_writes : rival_claims;
@@ -347,9 +329,8 @@ static void rival_replaces_all_history(void)
     world_hold_lineage(0, "012", "k", rival_tag(100000), rival_value, &lineage);
 }
 
-static void the_outcome_is_unknown_if_the_lineage_may_have_dropped_the_put(void **state)
+static void the_outcome_is_unknown_if_the_lineage_may_have_dropped_the_put(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     rounds.before[1] = rival_replaces_all_history;
     EXPECT(put(), AREG_EMAYBE, "claim, put, pause, look");
@@ -363,9 +344,8 @@ static bool misses_host_0_after_the_put(unsigned host_index, const struct reques
 }
 
 /* Host 0 has both the base and the put, and a later claim might find them there. */
-static void a_write_whose_base_has_vanished_is_stale_only_after_it_has_outvoted_its_own_put(void **state)
+static void a_write_whose_base_has_vanished_is_stale_only_after_it_has_outvoted_its_own_put(void **)
 {
-    (void)state;
     for (unsigned has_value = 0; has_value <= 1; has_value++) {
         open_pool(POOL_DECIDED);
         world_hold(0, has_value ? "012" : "", "k", rival_tag(100), old_value);
@@ -386,9 +366,8 @@ static void a_write_whose_base_has_vanished_is_stale_only_after_it_has_outvoted_
 
 /* ---------------------------------------------------------------- values that are not complete */
 
-static void an_unfinished_put_is_completed_under_its_own_tag_unless_a_larger_one_is_promised(void **state)
+static void an_unfinished_put_is_completed_under_its_own_tag_unless_a_larger_one_is_promised(void **)
 {
-    (void)state;
     static const struct {
         struct tag promised; /* with a `w` of 0, a bound */
         const char *of_get;
@@ -415,9 +394,8 @@ static void an_unfinished_put_is_completed_under_its_own_tag_unless_a_larger_one
     }
 }
 
-static void a_stale_write_completes_the_value_that_it_reports_under_the_claim_that_it_has(void **state)
+static void a_stale_write_completes_the_value_that_it_reports_under_the_claim_that_it_has(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     world_hold(0, "0", "k", rival_tag(100), old_value);
     EXPECT(put_on(rival_tag(200)), AREG_ESTALE, "claim, claim+fetch, put");
@@ -425,9 +403,8 @@ static void a_stale_write_completes_the_value_that_it_reports_under_the_claim_th
     assert_true(world_holds(0, "012", "k", ballot_of(2), old_value));
 }
 
-static void the_read_for_a_timer_leaves_a_larger_tag_and_the_same_value(void **state)
+static void the_read_for_a_timer_leaves_a_larger_tag_and_the_same_value(void **)
 {
-    (void)state;
     const struct client_op inspect = {.kind = CLIENT_GET, .access = {.sees_intents = true, .tag_floor = {500, 1}}};
     open_pool(POOL_TRANSACTIONAL);
     EXPECT(inspect, AREG_ENOTFOUND, "fetch, claim, put");
@@ -439,9 +416,8 @@ static void the_read_for_a_timer_leaves_a_larger_tag_and_the_same_value(void **s
     assert_true(tag_equal(world.done.tag, rival_tag(100)) && ballot_of(4).z > 500);
 }
 
-static void an_expiry_claims_at_once_whatever_the_handle_has_seen(void **state)
+static void an_expiry_claims_at_once_whatever_the_handle_has_seen(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     world_hold(0, "012", "k", rival_tag(200), old_value);
     EXPECT(stat, AREG_OK, "look");
@@ -455,9 +431,8 @@ static void an_expiry_claims_at_once_whatever_the_handle_has_seen(void **state)
 
 static const struct attributes intent = {.has_visible_tag = true, .intent.timer_ms = 60000};
 
-static void an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_small(void **state)
+static void an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_small(void **)
 {
-    (void)state;
     for (size_t bytes = 16 << 10; bytes <= (16 << 10) + 1; bytes++) {
         struct slice value = value_of(9, bytes);
         const struct {
@@ -477,9 +452,8 @@ static void an_operation_waits_for_an_intent_and_fetches_it_again_only_if_it_is_
     }
 }
 
-static void the_looks_at_an_intent_slow_down_to_20_ms_if_hosts_do_not_keep_them(void **state)
+static void the_looks_at_an_intent_slow_down_to_20_ms_if_hosts_do_not_keep_them(void **)
 {
-    (void)state;
     uint64_t pause_ns_max = 0;
     open_pool(POOL_TRANSACTIONAL);
     hold_with("012", rival_tag(100), old_value, intent);
@@ -492,9 +466,8 @@ static void the_looks_at_an_intent_slow_down_to_20_ms_if_hosts_do_not_keep_them(
     assert_true(pause_ns_max > 15 * MS);
 }
 
-static void a_look_that_hosts_have_kept_is_followed_by_the_next_at_once(void **state)
+static void a_look_that_hosts_have_kept_is_followed_by_the_next_at_once(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     hold_with("012", rival_tag(100), old_value, intent);
     rounds.takes_ns[1] = rounds.takes_ns[2] = INTENT_WAIT_MS * MS;
@@ -520,9 +493,8 @@ static void rival_ends_its_lock(void)
     build_on_the_put("2", intent);
 }
 
-static void a_write_below_an_intent_has_succeeded_as_soon_as_the_intent_is_complete(void **state)
+static void a_write_below_an_intent_has_succeeded_as_soon_as_the_intent_is_complete(void **)
 {
-    (void)state;
     for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
         open_pool(POOL_TRANSACTIONAL);
         rounds.before[1] = rival_claims_the_others;
@@ -540,9 +512,8 @@ static struct client_op with_hold(struct client_op op)
     return op;
 }
 
-static void a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put(void **state)
+static void a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     world_hold(0, "012", "k", rival_tag(100), old_value);
     EXPECT(with_hold(get), AREG_OK, "fetch");
@@ -557,9 +528,8 @@ static void a_read_with_a_hold_looks_once_more_if_a_claim_lacks_its_put(void **s
     EXPECT(with_hold(put()), AREG_OK, "claim, put"); /* above the claim that the read has seen */
 }
 
-static void a_round_asks_only_a_quorum_unless_it_has_a_hold_or_other_operations_run(void **state)
+static void a_round_asks_only_a_quorum_unless_it_has_a_hold_or_other_operations_run(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     EXPECT(put(), AREG_OK, "claim, put");
     EXPECT(put(), AREG_OK, "claim, put");
@@ -593,9 +563,8 @@ static bool outruns_after_the_look(unsigned host_index, const struct request *re
     return rounds.count != 2 || request->kind == MESSAGE_CLAIM || outruns_fetches(host_index, request);
 }
 
-static void an_overrun_claim_gives_way_to_a_look(void **state)
+static void an_overrun_claim_gives_way_to_a_look(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,2", "012");
     world_hold(0, "012", "k", rival_tag(50), own_value);
     world_hold(0, "01", "k", rival_tag(100), old_value);
@@ -607,9 +576,8 @@ static void an_overrun_claim_gives_way_to_a_look(void **state)
     assert_true(world_has_read(rival_value));
 }
 
-static void an_overrun_read_asks_for_a_hold_by_itself(void **state)
+static void an_overrun_read_asks_for_a_hold_by_itself(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,2", "012");
     const uint64_t begin_ns = world.now_ns;
     rounds.arrives = outruns_fetches;
@@ -620,9 +588,8 @@ static void an_overrun_read_asks_for_a_hold_by_itself(void **state)
 
 /* ---------------------------------------------------------------- lost values */
 
-static void only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once(void **state)
+static void only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once(void **)
 {
-    (void)state;
     for (unsigned has_rival = 0; has_rival <= 1; has_rival++) {
         open_pool(POOL_DECIDED);
         world_hold(0, "012", "k", rival_tag(100), old_value);
@@ -640,9 +607,8 @@ static void only_a_write_without_a_base_replaces_a_lost_value_and_it_leaps_once(
     }
 }
 
-static void a_write_over_too_few_fragments_needs_no_leap(void **state)
+static void a_write_over_too_few_fragments_needs_no_leap(void **)
 {
-    (void)state;
     enum { UNSEEN, SEEN, OPEN };
     for (unsigned way = UNSEEN; way <= OPEN; way++) {
         rounds_open(way == OPEN ? POOL_TRANSACTIONAL : POOL_DECIDED, "rs:3,3", "012");
@@ -656,9 +622,8 @@ static void a_write_over_too_few_fragments_needs_no_leap(void **state)
     }
 }
 
-static void a_write_over_a_lost_value_needs_a_granted_claim_too(void **state)
+static void a_write_over_a_lost_value_needs_a_granted_claim_too(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,3", "012");
     world_hold(0, "012", "k", rival_tag(100), old_value);
     rival_claims();
@@ -673,9 +638,8 @@ static void lose_two_records(void)
     world_corrupt(0, "01", "k");
 }
 
-static void a_claim_that_finds_the_value_lost_declares_no_tag_dead(void **state)
+static void a_claim_that_finds_the_value_lost_declares_no_tag_dead(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED);
     world_hold(0, "012", "k", rival_tag(100), old_value);
     rounds.before[1] = lose_two_records;
@@ -703,9 +667,8 @@ static void open_as_reader(void)
     rounds.arrives = settle_as_found;
 }
 
-static void a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinished_intent(void **state)
+static void a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinished_intent(void **)
 {
-    (void)state;
     for (uint64_t visible_z = 0; visible_z <= 50; visible_z += 50) {
         const struct tag visible = visible_z ? rival_tag(visible_z) : TAG_ZERO;
         open_as_reader();
@@ -728,9 +691,8 @@ static void a_reader_leaves_an_unfinished_put_to_a_host_and_waits_for_an_unfinis
     EXPECT(put_on(rival_tag(50)), AREG_ESTALE, "claim"); /* Real hosts deny that claim. */
 }
 
-static void only_a_transaction_completes_an_intent(void **state)
+static void only_a_transaction_completes_an_intent(void **)
 {
-    (void)state;
     open_pool(POOL_TRANSACTIONAL);
     hold_with("0", rival_tag(100), old_value, intent);
     EXPECT(((struct client_op){.kind = CLIENT_GET, .access.sees_intents = true}), AREG_OK, "fetch, put");

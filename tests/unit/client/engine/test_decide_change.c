@@ -44,9 +44,8 @@ static struct tag last_version(void)
 
 /* ---------------------------------------------------------------- reads */
 
-static void a_read_returns_a_confirmed_value_of_the_predecessor_and_moves_any_other(void **state)
+static void a_read_returns_a_confirmed_value_of_the_predecessor_and_moves_any_other(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, true);
     assert_int_equal(world_do(put(), "another"), AREG_OK); /* The read takes over the slot of this write. */
     EXPECT(get, AREG_OK, "fetch & old");
@@ -60,9 +59,8 @@ static void a_read_returns_a_confirmed_value_of_the_predecessor_and_moves_any_ot
     assert_true(world_holds(1, "012", "k", ballot_of(rounds.count - 1), old_value));
 }
 
-static void a_read_leaves_the_successor_to_a_rival_for_two_pauses(void **state)
+static void a_read_leaves_the_successor_to_a_rival_for_two_pauses(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, false);
     rival_claims();
     EXPECT(get, AREG_OK, "old fetch, fetch & old, pause, fetch, pause, fetch, pause, claim, put");
@@ -73,9 +71,8 @@ static void a_read_leaves_the_successor_to_a_rival_for_two_pauses(void **state)
     assert_true(world_has_read(rival_value));
 }
 
-static void a_read_with_a_hold_asks_the_predecessor_again_after_its_second_look(void **state)
+static void a_read_with_a_hold_asks_the_predecessor_again_after_its_second_look(void **)
 {
-    (void)state;
     struct client_op op = get;
     op.access.hold = (struct hold_use){.id = 11, .time_ms = 100};
     open_change(POOL_DECIDED, false);
@@ -84,9 +81,8 @@ static void a_read_with_a_hold_asks_the_predecessor_again_after_its_second_look(
     assert_true(world_has_read(old_value));
 }
 
-static void the_promises_of_the_predecessor_mean_nothing_in_the_successor(void **state)
+static void the_promises_of_the_predecessor_mean_nothing_in_the_successor(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "012", "k", OLD, old_value);
     rival_claims();
@@ -103,9 +99,8 @@ static bool host_0_falls_silent(unsigned host_index, const struct request *reque
     return host_index != 0 || rounds.count <= last_round_of_host_0;
 }
 
-static void an_abandoned_write_may_be_gone_when_it_is_to_be_fetched(void **state)
+static void an_abandoned_write_may_be_gone_when_it_is_to_be_fetched(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "0", "k", OLD, old_value);
     install("rs:3,1", "012");
@@ -126,9 +121,8 @@ static void damage_the_predecessor(void)
     world.hosts[2].is_silent = true;
 }
 
-static void a_read_waits_for_a_dead_member_of_the_predecessor_only_if_it_needs_its_fragment(void **state)
+static void a_read_waits_for_a_dead_member_of_the_predecessor_only_if_it_needs_its_fragment(void **)
 {
-    (void)state;
     for (unsigned is_moved = 0; is_moved <= 1; is_moved++) {
         rounds_open(POOL_DECIDED, "rs:3,1", "012");
         world_hold(0, "012", "k", OLD, old_value);
@@ -143,9 +137,8 @@ static void a_read_waits_for_a_dead_member_of_the_predecessor_only_if_it_needs_i
     }
 }
 
-static void an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its_version(void **state)
+static void an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its_version(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, true);
     hold_moved("0", OLD);
     EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch");
@@ -162,36 +155,32 @@ static void an_unfinished_move_needs_no_put_if_the_predecessor_has_confirmed_its
     EXPECT(get, AREG_OK, "old fetch, fetch & old, put");
 }
 
-static void a_read_compares_only_once(void **state)
+static void a_read_compares_only_once(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, false);
     hold_moved("0", OLD);
     rival_claims();
     EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, pause, fetch, pause, fetch, pause, claim+fetch, put");
 }
 
-static void a_comparison_with_an_empty_predecessor_shows_nothing(void **state)
+static void a_comparison_with_an_empty_predecessor_shows_nothing(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     install("rs:3,1", "012");
     hold_moved("0", OLD);
     EXPECT(get, AREG_OK, "old fetch, fetch & old, old fetch, put");
 }
 
-static void the_read_for_a_timer_trusts_no_comparison(void **state)
+static void the_read_for_a_timer_trusts_no_comparison(void **)
 {
-    (void)state;
     open_change(POOL_TRANSACTIONAL, true);
     hold_moved("0", OLD);
     const struct client_op op = {.kind = CLIENT_GET, .access = {.sees_intents = true, .tag_floor = rival_tag(900)}};
     EXPECT(op, AREG_OK, "old fetch, fetch & old, pause, fetch, pause, fetch, pause, claim+fetch, put");
 }
 
-static void a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both(void **state)
+static void a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
     hold_with("012", OLD, old_value, (struct attributes){.has_visible_tag = true, .intent.timer_ms = 60000});
     install("rs:3,1", "012");
@@ -201,9 +190,8 @@ static void a_read_that_waits_for_an_intent_of_the_predecessor_keeps_asking_both
 
 /* ---------------------------------------------------------------- writes */
 
-static void a_write_builds_on_the_value_of_the_predecessor_without_fetching_it(void **state)
+static void a_write_builds_on_the_value_of_the_predecessor_without_fetching_it(void **)
 {
-    (void)state;
     open_change(POOL_TRANSACTIONAL, false);
     EXPECT(put_on(OLD), AREG_OK, "old claim, claim & old, put");
     assert_true(tag_equal(lineage_find(lineage_slice(&last_round()->lineage), RIVAL_W), OLD));
@@ -216,9 +204,8 @@ static void a_write_builds_on_the_value_of_the_predecessor_without_fetching_it(v
     assert_int_equal(last_round()->first.kind, MESSAGE_GET_DATA);
 }
 
-static void a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_predecessor_again_in_time(void **state)
+static void a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_predecessor_again_in_time(void **)
 {
-    (void)state;
     open_change(POOL_TRANSACTIONAL, true);
     assert_int_equal(world_do(put(), "another"), AREG_OK);
     EXPECT(put(), AREG_OK, "claim & old, put");
@@ -228,9 +215,8 @@ static void a_handle_that_has_met_a_change_writes_in_two_rounds_and_asks_the_pre
     EXPECT(put(), AREG_OK, "old claim, claim & old, put");
 }
 
-static void a_claim_below_the_value_of_the_predecessor_is_repeated(void **state)
+static void a_claim_below_the_value_of_the_predecessor_is_repeated(void **)
 {
-    (void)state;
     const struct tag high = {1000000, RIVAL_W};
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "012", "k", high, old_value);
@@ -239,9 +225,8 @@ static void a_claim_below_the_value_of_the_predecessor_is_repeated(void **state)
     assert_true(tag_compare(world.done.tag, high) > 0);
 }
 
-static void only_the_closed_members_of_the_predecessor_count_in_an_early_read(void **state)
+static void only_the_closed_members_of_the_predecessor_count_in_an_early_read(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "012", "k", OLD, old_value);
     world_install(world_describe(0, "rs:3,1", "345"), "01");
@@ -271,18 +256,16 @@ static uint64_t begin_early_get(int down_index)
     return id;
 }
 
-static void an_early_read_waits_for_no_member_that_has_gone_down_meanwhile(void **state)
+static void an_early_read_waits_for_no_member_that_has_gone_down_meanwhile(void **)
 {
-    (void)state;
     for (int down_index = 0; down_index < 3; down_index++) {
         const uint64_t id = begin_early_get(down_index);
         assert_true(world_run(id, world.now_ns) && world_has_read(old_value));
     }
 }
 
-static void an_early_read_waits_for_the_fragment_of_a_member_that_is_up(void **state)
+static void an_early_read_waits_for_the_fragment_of_a_member_that_is_up(void **)
 {
-    (void)state;
     const uint64_t id = begin_early_get(-1);
     struct voters listers = {0};
     for (const struct logged *sent = world.log; sent < world.log + world.log_count; sent++)
@@ -294,9 +277,8 @@ static void an_early_read_waits_for_the_fragment_of_a_member_that_is_up(void **s
     assert_int_equal(world_count(0, MESSAGE_GET_DATA, 0), 3);
 }
 
-static void an_early_read_shows_the_end_of_the_change(void **state)
+static void an_early_read_shows_the_end_of_the_change(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, true);
     assert_int_equal(rounds_run(put()), AREG_OK);
     world_finalize(1, "012");
@@ -309,9 +291,8 @@ static void change_begins(void)
     install("rs:3,1", "012");
 }
 
-static void a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the_floor(void **state)
+static void a_put_that_meets_a_change_keeps_its_version_unless_that_is_below_the_floor(void **)
 {
-    (void)state;
     for (enum pool_kind kind = POOL_DECIDED; kind <= POOL_TRANSACTIONAL; kind++) {
         rounds_open(kind, "rs:3,1", "012");
         rounds.before[1] = change_begins;
@@ -337,9 +318,8 @@ static void rival_writes_before_an_unfinished_move(void)
     world.hosts[1].is_silent = true;
 }
 
-static void a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_successor_has_completed(void **state)
+static void a_write_that_has_sent_its_value_is_stale_only_on_a_value_that_the_successor_has_completed(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     rounds.before[1] = rival_writes_before_a_change;
     EXPECT(put_on(TAG_ZERO), AREG_ESTALE, "old claim, old put, claim & old, old fetch, claim, put");
@@ -357,9 +337,8 @@ static void rival_has_moved_the_old_value(void)
     world_hold_lineage(1, "012", "k", rival_tag(6), rival_value, &lineage);
 }
 
-static void any_complete_value_of_the_successor_rules_out_a_put_in_the_predecessor(void **state)
+static void any_complete_value_of_the_successor_rules_out_a_put_in_the_predecessor(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "012", "k", OLD, old_value);
     rounds.before[1] = rival_has_moved_the_old_value;
@@ -371,9 +350,8 @@ static void change_ends(void)
     world_finalize(1, "012");
 }
 
-static void a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_tombstone(void **state)
+static void a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_tombstone(void **)
 {
-    (void)state;
     enum { COMPLETE_TOMBSTONE, TOMBSTONE, VALUE };
     for (unsigned found = COMPLETE_TOMBSTONE; found <= VALUE; found++) {
         rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
@@ -387,9 +365,8 @@ static void a_base_matches_an_empty_successor_only_if_it_has_matched_a_complete_
     }
 }
 
-static void the_first_value_of_a_register_shows_what_a_compaction_may_have_dropped(void **state)
+static void the_first_value_of_a_register_shows_what_a_compaction_may_have_dropped(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "rs:3,1", "012");
     change_begins();
     change_ends();
@@ -397,9 +374,8 @@ static void the_first_value_of_a_register_shows_what_a_compaction_may_have_dropp
     assert_true(tag_equal(lineage_horizon(lineage_slice(&last_round()->lineage)), config_floor(&world.configs[1])));
 }
 
-static void a_switch_keeps_the_plain_tag_as_the_root(void **state)
+static void a_switch_keeps_the_plain_tag_as_the_root(void **)
 {
-    (void)state;
     for (unsigned is_move = 0; is_move <= 1; is_move++) {
         rounds_open(POOL_PLAIN, "rs:3,1", "012");
         world_hold(0, "012", "k", OLD, old_value);
@@ -410,9 +386,8 @@ static void a_switch_keeps_the_plain_tag_as_the_root(void **state)
     }
 }
 
-static void a_write_replaces_a_value_that_is_lost_in_the_predecessor(void **state)
+static void a_write_replaces_a_value_that_is_lost_in_the_predecessor(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, false);
     world_corrupt(0, "01", "k");
     rival_claims();
@@ -423,9 +398,8 @@ static void a_write_replaces_a_value_that_is_lost_in_the_predecessor(void **stat
 
 /* ---------------------------------------------------------------- moves */
 
-static void a_move_sends_fragments_only_if_a_member_lacks_them_or_has_an_entry_to_drop(void **state)
+static void a_move_sends_fragments_only_if_a_member_lacks_them_or_has_an_entry_to_drop(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, true);
     EXPECT(move_by(NULL), AREG_OK, "look, old look, claim, adopt");
     assert_true(tag_equal(last_version(), OLD) && world.done.value_bytes == 0);
@@ -448,9 +422,8 @@ static void a_move_sends_fragments_only_if_a_member_lacks_them_or_has_an_entry_t
     assert_int_equal(world_record(1, 0, "k")->entry_count, 1);
 }
 
-static void a_move_completes_an_unfinished_one_without_comparing(void **state)
+static void a_move_completes_an_unfinished_one_without_comparing(void **)
 {
-    (void)state;
     open_change(POOL_DECIDED, true);
     hold_moved("01", OLD);
     world.hosts[1].is_silent = true;
@@ -464,9 +437,8 @@ static bool only_host_4_is_asked_to_adopt(unsigned host_index, const struct requ
     return host_index == 4 || request->kind != MESSAGE_ADOPT;
 }
 
-static void a_move_sends_its_fragment_to_a_member_that_has_missed_the_value(void **state)
+static void a_move_sends_its_fragment_to_a_member_that_has_missed_the_value(void **)
 {
-    (void)state;
     for (unsigned is_first = 0; is_first <= 1; is_first++) {
         rounds_open(POOL_DECIDED, "rs:5,3", "01234");
         world_hold(0, "0123", "k", OLD, old_value);
@@ -479,9 +451,8 @@ static void a_move_sends_its_fragment_to_a_member_that_has_missed_the_value(void
     }
 }
 
-static void a_move_prefers_a_new_member_as_the_holder_of_a_handoff(void **state)
+static void a_move_prefers_a_new_member_as_the_holder_of_a_handoff(void **)
 {
-    (void)state;
     const char *const targets[] = {"51234", "05234", "01534", "01254"};
     for (unsigned i = 0; i < 4; i++) {
         rounds_open(POOL_DECIDED, "ec:3+2", "01234");
@@ -495,9 +466,8 @@ static void a_move_prefers_a_new_member_as_the_holder_of_a_handoff(void **state)
 
 /* ---------------------------------------------------------------- rescues */
 
-static void a_forced_rescue_gives_a_value_a_new_version_with_its_old_attributes(void **state)
+static void a_forced_rescue_gives_a_value_a_new_version_with_its_old_attributes(void **)
 {
-    (void)state;
     const struct slice summary = slice_borrow("the summary!", 12);
     const struct attributes kinds[] = {
         {.has_visible_tag = true, .visible_tag = {50, 1}, .ttl_ms = 5000, .summary = summary},
@@ -516,9 +486,8 @@ static void a_forced_rescue_gives_a_value_a_new_version_with_its_old_attributes(
     }
 }
 
-static void a_forced_rescue_raises_the_version_of_a_value_in_the_successor_too(void **state)
+static void a_forced_rescue_raises_the_version_of_a_value_in_the_successor_too(void **)
 {
-    (void)state;
     for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
         open_change(POOL_DECIDED, true);
         world_hold(1, is_complete ? "012" : "01", "k", rival_tag(500), rival_value);
@@ -529,18 +498,16 @@ static void a_forced_rescue_raises_the_version_of_a_value_in_the_successor_too(v
     }
 }
 
-static void a_rescue_of_an_empty_register_writes_nothing(void **state)
+static void a_rescue_of_an_empty_register_writes_nothing(void **)
 {
-    (void)state;
     rounds_open(POOL_DECIDED, "rs:3,1", "012");
     change_begins();
     EXPECT(move_by(NULL), AREG_OK, "look, old look");
     EXPECT(move_by(&(struct rescue_order){.is_forced = true}), AREG_OK, "old fetch, look");
 }
 
-static void only_a_rescue_that_is_told_so_replaces_a_value_that_is_lost_in_the_successor(void **state)
+static void only_a_rescue_that_is_told_so_replaces_a_value_that_is_lost_in_the_successor(void **)
 {
-    (void)state;
     const struct rescue_order orders[] = {{.on_lost = ON_LOST_KEEP}, {.on_lost = ON_LOST_OLDER}, {.is_forced = true}};
     for (unsigned i = 0; i <= 3; i++) {
         rounds_open(POOL_DECIDED, "rs:3,1", "012");

@@ -54,9 +54,8 @@ static void assert_denied(enum areg_error error, const char *what, enum denial d
 
 /* ---------------------------------------------------------------- refused connections */
 
-static void refusals_that_leave_no_quorum_end_an_operation_at_once(void **state)
+static void refusals_that_leave_no_quorum_end_an_operation_at_once(void **)
 {
-    (void)state;
     open_connected("repl:3", "012");
     disconnect("01234567");
     const uint64_t id = world_submit(del, "k");
@@ -68,9 +67,8 @@ static void refusals_that_leave_no_quorum_end_an_operation_at_once(void **state)
     world_close();
 }
 
-static void a_write_that_has_sent_its_value_ends_as_unknown_with_the_reason(void **state)
+static void a_write_that_has_sent_its_value_ends_as_unknown_with_the_reason(void **)
 {
-    (void)state;
     open_connected("repl:3", "012");
     const uint64_t id = world_submit(del, "k");
     struct client_send sends[3];
@@ -89,9 +87,8 @@ static void a_write_that_has_sent_its_value_ends_as_unknown_with_the_reason(void
     world_close();
 }
 
-static void an_old_refusal_counts_only_at_the_deadline_and_only_for_a_while(void **state)
+static void an_old_refusal_counts_only_at_the_deadline_and_only_for_a_while(void **)
 {
-    (void)state;
     open_connected("repl:3", "012");
     disconnect("01234567");
     refuse("01234567", DENIAL_UNLISTED);
@@ -110,9 +107,8 @@ static void an_old_refusal_counts_only_at_the_deadline_and_only_for_a_while(void
     world_close();
 }
 
-static void members_that_have_left_the_cluster_do_not_end_an_operation(void **state)
+static void members_that_have_left_the_cluster_do_not_end_an_operation(void **)
 {
-    (void)state;
     for (unsigned has_moved = 0; has_moved <= 1; has_moved++) {
         open_connected("repl:3", "012");
         const unsigned next = world_describe(0, "repl:3", "345");
@@ -127,9 +123,8 @@ static void members_that_have_left_the_cluster_do_not_end_an_operation(void **st
     }
 }
 
-static void the_reason_is_complete_however_long_the_seeds_are(void **state)
+static void the_reason_is_complete_however_long_the_seeds_are(void **)
 {
-    (void)state;
     for (int name_bytes = 1; name_bytes <= ADDRESS_BYTES_MAX - 8; name_bytes++) {
         char addresses[9][ADDRESS_BYTES_MAX + 1];
         const char *seeds[9];
@@ -159,9 +154,8 @@ static void the_reason_is_complete_however_long_the_seeds_are(void **state)
     }
 }
 
-static void one_seeds_verdict_explains_a_deadline_that_passes_without_the_map(void **state)
+static void one_seeds_verdict_explains_a_deadline_that_passes_without_the_map(void **)
 {
-    (void)state;
     const char *seeds[] = {"tcp://down:1", "tcp://up:1", "tcp://other:1", "tcp://another:1"};
     const struct client_options options = {.inflight_max = 1, .seeds = seeds, .seed_count = 4};
     const struct client_op op = {.kind = CLIENT_LIST, .list.key_count_max = 1, .deadline_ns = START_NS + 100 * MS};
@@ -207,9 +201,8 @@ static void open_with(const char *code, const char *hosts, struct grant given)
         reconnect(i, i, grant.role);
 }
 
-static void a_readers_write_is_denied_at_once_with_every_code(void **state)
+static void a_readers_write_is_denied_at_once_with_every_code(void **)
 {
-    (void)state;
     static const char *const codes[][2] = {
         {"repl:3", "012"}, {"rs:5,3", "01234"}, {"ldr:3,3", "012345"}, {"grid:2x3", "012345"}};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
@@ -224,9 +217,8 @@ static void a_readers_write_is_denied_at_once_with_every_code(void **state)
     }
 }
 
-static void a_key_outside_the_prefixes_is_denied(void **state)
+static void a_key_outside_the_prefixes_is_denied(void **)
 {
-    (void)state;
     open_with("repl:1", "0", (struct grant){.role = ROLE_WRITE, .prefix_count = 1, .prefixes = {"app/"}});
     assert_int_equal(world_do(del, "app/k"), AREG_OK);
     world_do(get, "k");
@@ -234,9 +226,8 @@ static void a_key_outside_the_prefixes_is_denied(void **state)
     world_close();
 }
 
-static void limited_roles_may_look_but_not_reconfigure(void **state)
+static void limited_roles_may_look_but_not_reconfigure(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         const bool is_pending = i / 2;
         open_with("repl:3", "012", (struct grant){.role = i % 2 ? ROLE_READ : ROLE_WRITE});
@@ -255,9 +246,8 @@ static void limited_roles_may_look_but_not_reconfigure(void **state)
 
 /* ---------------------------------------------------------------- proved ids */
 
-static void a_host_with_another_id_is_neither_asked_nor_counted(void **state)
+static void a_host_with_another_id_is_neither_asked_nor_counted(void **)
 {
-    (void)state;
     open_connected("repl:3", "012");
     const uint64_t id =
         world_submit((struct client_op){.kind = CLIENT_GET, .deadline_ns = world.now_ns + 900 * MS}, "k");

@@ -35,9 +35,8 @@ static void hold_long_lineage(const char *hosts, unsigned writer_count)
 
 /* ---------------------------------------------------------------- when a write is direct */
 
-static void a_write_on_a_value_that_was_just_read_or_written_takes_one_round(void **state)
+static void a_write_on_a_value_that_was_just_read_or_written_takes_one_round(void **)
 {
-    (void)state;
     static const char *const codes[][2] = {{"ec:2+1", "012"}, {"ec:3+2", "01234"}, {"rs:5,3", "01234"}};
     for (unsigned i = 0; i < 3; i++) {
         open_and_read(codes[i][0], codes[i][1]);
@@ -51,25 +50,22 @@ static void a_write_on_a_value_that_was_just_read_or_written_takes_one_round(voi
     }
 }
 
-static void a_create_after_a_read_of_the_absent_key_takes_one_round(void **state)
+static void a_create_after_a_read_of_the_absent_key_takes_one_round(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "ec:2+1", "012");
     assert_int_equal(rounds_run(stat), AREG_ENOTFOUND);
     EXPECT(put_on(TAG_ZERO), AREG_OK, "direct");
 }
 
-static void a_read_of_another_key_leaves_the_base_of_the_first(void **state)
+static void a_read_of_another_key_leaves_the_base_of_the_first(void **)
 {
-    (void)state;
     open_and_read("ec:2+1", "012");
     assert_int_equal(world_do(get, "another"), AREG_ENOTFOUND);
     EXPECT(put_on(old_tag), AREG_OK, "direct");
 }
 
-static void the_base_is_the_tag_of_the_entry_and_not_its_version(void **state)
+static void the_base_is_the_tag_of_the_entry_and_not_its_version(void **)
 {
-    (void)state;
     struct lineage lineage;
     rounds_open(POOL_TRANSACTIONAL, "ec:2+1", "012");
     lineage_init_child(&lineage, (struct slice){0}, rival_tag(100));
@@ -79,18 +75,16 @@ static void the_base_is_the_tag_of_the_entry_and_not_its_version(void **state)
     assert_true(tag_equal(last_round()->first.put_data.base, rival_tag(500)) && ballot_of(0).z > rival_tag(500).z);
 }
 
-static void a_code_whose_k_members_are_no_majority_needs_a_claim(void **state)
+static void a_code_whose_k_members_are_no_majority_needs_a_claim(void **)
 {
-    (void)state;
     open_and_read("repl:3", "012");
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
     open_and_read("rs:4,2", "0123");
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
 }
 
-static void deletes_blind_puts_and_empty_or_large_values_need_a_claim(void **state)
+static void deletes_blind_puts_and_empty_or_large_values_need_a_claim(void **)
 {
-    (void)state;
     struct slice large = value_of(9, DIRECT_VALUE_BYTES_MAX + 1);
     for (unsigned i = 0; i < 4; i++) {
         open_and_read("ec:2+1", "012");
@@ -102,9 +96,8 @@ static void deletes_blind_puts_and_empty_or_large_values_need_a_claim(void **sta
     slice_unref(&large);
 }
 
-static void a_value_is_a_base_only_for_a_moment_and_for_its_own_tag(void **state)
+static void a_value_is_a_base_only_for_a_moment_and_for_its_own_tag(void **)
 {
-    (void)state;
     open_and_read("ec:2+1", "012");
     world.now_ns += 100 * MS;
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
@@ -113,9 +106,8 @@ static void a_value_is_a_base_only_for_a_moment_and_for_its_own_tag(void **state
     assert_int_equal(rounds.of[0].first.kind, MESSAGE_CLAIM);
 }
 
-static void a_write_claims_if_its_read_has_met_a_rival_or_a_member_is_down(void **state)
+static void a_write_claims_if_its_read_has_met_a_rival_or_a_member_is_down(void **)
 {
-    (void)state;
     open_with_old_value("ec:2+1", "012");
     rival_claims();
     assert_int_equal(rounds_run(get), AREG_OK);
@@ -131,18 +123,16 @@ static void withdraw_offer(unsigned host_index, struct reply *reply)
     reply->offers_direct &= host_index != 0;
 }
 
-static void a_write_claims_unless_every_reply_has_offered_a_direct_put(void **state)
+static void a_write_claims_unless_every_reply_has_offered_a_direct_put(void **)
 {
-    (void)state;
     open_with_old_value("ec:2+1", "012");
     world.on_reply = withdraw_offer;
     assert_int_equal(rounds_run(get), AREG_OK);
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
 }
 
-static void a_write_claims_on_a_key_that_a_crowd_has_just_written(void **state)
+static void a_write_claims_on_a_key_that_a_crowd_has_just_written(void **)
 {
-    (void)state;
     for (unsigned has_rested = 0; has_rested <= 1; has_rested++) {
         rounds_open(POOL_TRANSACTIONAL, "ec:2+1", "012");
         hold_long_lineage("012", LINEAGE_WRITER_COUNT_MAX / 2);
@@ -163,9 +153,8 @@ static void rival_writes_a_smaller_tag(void)
     world_hold_lineage(0, "012", "k", rival_tag(101), rival_value, &lineage);
 }
 
-static void a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims(void **state)
+static void a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims(void **)
 {
-    (void)state;
     for (unsigned is_smaller = 0; is_smaller <= 1; is_smaller++) {
         open_and_read("ec:2+1", "012");
         rounds.before[0] = is_smaller ? rival_writes_a_smaller_tag : rival_writes;
@@ -178,9 +167,8 @@ static void a_stale_direct_put_ends_without_a_claim_and_the_next_write_claims(vo
     }
 }
 
-static void a_member_that_declines_gets_an_ordinary_put_after_k_others_have_taken_it(void **state)
+static void a_member_that_declines_gets_an_ordinary_put_after_k_others_have_taken_it(void **)
 {
-    (void)state;
     for (unsigned decliner = 0; decliner <= 2; decliner += 2) { /* It answers before or after the others. */
         open_and_read("ec:2+1", "012");
         world_hold(0, decliner ? "2" : "0", "k", rival_tag(101), rival_value);
@@ -192,9 +180,8 @@ static void a_member_that_declines_gets_an_ordinary_put_after_k_others_have_take
     }
 }
 
-static void a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one(void **state)
+static void a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one(void **)
 {
-    (void)state;
     for (unsigned is_silent = 0; is_silent <= 1; is_silent++) {
         open_and_read("ec:2+1", "012");
         world_hold(0, "0", "k", rival_tag(101), rival_value);
@@ -205,9 +192,8 @@ static void a_direct_put_that_fewer_than_k_members_take_sends_no_ordinary_one(vo
     }
 }
 
-static void a_direct_put_behind_an_intent_times_out_with_a_certain_failure_only_if_that_is_complete(void **state)
+static void a_direct_put_behind_an_intent_times_out_with_a_certain_failure_only_if_that_is_complete(void **)
 {
-    (void)state;
     for (unsigned is_complete = 0; is_complete <= 1; is_complete++) {
         struct lineage lineage;
         open_and_read("ec:2+1", "012");
@@ -232,9 +218,8 @@ static bool count_whole(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void a_read_asks_one_member_for_lineages_and_a_direct_put_builds_on_that_one(void **state)
+static void a_read_asks_one_member_for_lineages_and_a_direct_put_builds_on_that_one(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "ec:3+2", "01234");
     hold_long_lineage("01234", 8);
     whole_count = 0;
@@ -245,9 +230,8 @@ static void a_read_asks_one_member_for_lineages_and_a_direct_put_builds_on_that_
     assert_int_equal(lineage_writer_count(lineage_slice(&last_round()->lineage)), 9);
 }
 
-static void a_brief_lineage_is_neither_written_back_nor_built_on(void **state)
+static void a_brief_lineage_is_neither_written_back_nor_built_on(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "ec:3+2", "01234");
     hold_long_lineage("1234", 8);
     world.hosts[0].is_silent = true;
@@ -259,9 +243,8 @@ static void a_brief_lineage_is_neither_written_back_nor_built_on(void **state)
     EXPECT(put_on(old_tag), AREG_OK, "claim, put");
 }
 
-static void a_whole_lineage_that_looks_like_a_brief_one_is_built_on(void **state)
+static void a_whole_lineage_that_looks_like_a_brief_one_is_built_on(void **)
 {
-    (void)state;
     struct lineage lineage;
     rounds_open(POOL_TRANSACTIONAL, "ec:3+2", "01234");
     old_tag = rival_tag(100);
@@ -278,9 +261,8 @@ static void host_2_sends_the_whole_lineage(unsigned host_index, struct reply *re
         reply->data.entries[0].lineage = world_newest(0, 2, "k")->lineage;
 }
 
-static void a_whole_lineage_is_built_on_also_if_its_member_was_asked_for_a_brief_one(void **state)
+static void a_whole_lineage_is_built_on_also_if_its_member_was_asked_for_a_brief_one(void **)
 {
-    (void)state;
     rounds_open(POOL_TRANSACTIONAL, "rs:5,3", "01234");
     hold_long_lineage("1234", 8);
     world.on_reply = host_2_sends_the_whole_lineage;

@@ -44,9 +44,8 @@ static void mount(const char *hosts)
     }
 }
 
-static int close_all(void **state)
+static int close_all(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
         if (volumes[i].host.store)
             test_host_close(&volumes[i].host);
@@ -109,9 +108,8 @@ static void an_emptied_cluster_is_refused_until_its_volumes_are_back(void **stat
     }
 }
 
-static void a_waiting_operation_goes_on_when_a_quorum_has_its_volumes(void **state)
+static void a_waiting_operation_goes_on_when_a_quorum_has_its_volumes(void **)
 {
-    (void)state;
     open_with_value(POOL_PLAIN, "repl:5", "01234");
     world.hosts[3].is_silent = world.hosts[4].is_silent = true;
     start_empty("012", AS_NEW_CLUSTER);
@@ -123,9 +121,8 @@ static void a_waiting_operation_goes_on_when_a_quorum_has_its_volumes(void **sta
     assert_int_equal(world.done.error, AREG_OK);
 }
 
-static void a_member_that_replied_after_the_quorum_is_remembered_too(void **state)
+static void a_member_that_replied_after_the_quorum_is_remembered_too(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT}, "k");
     world_exchange((struct voters){0});
@@ -136,9 +133,8 @@ static void a_member_that_replied_after_the_quorum_is_remembered_too(void **stat
     assert_refused(CLIENT_GET);
 }
 
-static void a_member_that_is_first_met_in_the_new_cluster_is_not_remembered(void **state)
+static void a_member_that_is_first_met_in_the_new_cluster_is_not_remembered(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     world.hosts[2].is_silent = true;
     assert_int_equal(run(CLIENT_PUT), AREG_OK);
@@ -154,9 +150,8 @@ static void a_member_that_is_first_met_in_the_new_cluster_is_not_remembered(void
     assert_served();
 }
 
-static void a_change_of_the_new_cluster_does_not_end_the_refusal(void **state)
+static void a_change_of_the_new_cluster_does_not_end_the_refusal(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     world.hosts[2].is_silent = true;
     assert_int_equal(run(CLIENT_PUT), AREG_OK);
@@ -169,9 +164,8 @@ static void a_change_of_the_new_cluster_does_not_end_the_refusal(void **state)
     assert_served();
 }
 
-static void a_client_that_has_only_used_a_later_configuration_notices_it_by_probes(void **state)
+static void a_client_that_has_only_used_a_later_configuration_notices_it_by_probes(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     change(0);
     assert_served();
@@ -181,9 +175,8 @@ static void a_client_that_has_only_used_a_later_configuration_notices_it_by_prob
     assert_served();
 }
 
-static void a_clone_refuses_what_its_model_would(void **state)
+static void a_clone_refuses_what_its_model_would(void **)
 {
-    (void)state;
     open_with_value(POOL_PLAIN, "repl:3", "012");
     start_empty("012", AS_NEW_CLUSTER);
     struct client *model = world.client;
@@ -197,9 +190,8 @@ static void a_clone_refuses_what_its_model_would(void **state)
 }
 
 /* Host 2 has missed the value. The successor names the new directory of host 0, but that must not vote in c0. */
-static void an_early_read_counts_no_foreign_directory_that_the_successor_names(void **state)
+static void an_early_read_counts_no_foreign_directory_that_the_successor_names(void **)
 {
-    (void)state;
     open_with_value(POOL_DECIDED, "rs:3,1", "012");
     world_hold(0, "01", "missed", tag_of(100), (struct slice){0});
     start_empty("0", AS_NEW_CLUSTER);
@@ -216,9 +208,8 @@ static void an_early_read_counts_no_foreign_directory_that_the_successor_names(v
 
 /* ---------------------------------------------------------------- no false alarm */
 
-static void a_client_that_has_missed_the_rebuild_of_every_host_follows_at_once(void **state)
+static void a_client_that_has_missed_the_rebuild_of_every_host_follows_at_once(void **)
 {
-    (void)state;
     open_with_value(POOL_PLAIN, "repl:3", "012");
     start_empty("0", UNREGISTERED);
     const unsigned first = change(0);
@@ -236,9 +227,8 @@ static void a_client_that_has_missed_the_rebuild_of_every_host_follows_at_once(v
     assert_int_equal(world_count(0, MESSAGE_READ_CONFIG, 0), 0);
 }
 
-static void an_outage_beside_a_host_that_has_lost_its_disk_is_only_an_outage(void **state)
+static void an_outage_beside_a_host_that_has_lost_its_disk_is_only_an_outage(void **)
 {
-    (void)state;
     open_with_value(POOL_PLAIN, "repl:3", "012");
     start_empty("0", UNREGISTERED);
     assert_served();
@@ -247,9 +237,8 @@ static void an_outage_beside_a_host_that_has_lost_its_disk_is_only_an_outage(voi
     assert_null(strstr(world.done.detail, "new cluster"));
 }
 
-static void a_directory_that_never_voted_may_be_followed_by_one_that_does(void **state)
+static void a_directory_that_never_voted_may_be_followed_by_one_that_does(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     start_empty("2", UNREGISTERED);
     assert_int_equal(run(CLIENT_PUT), AREG_OK);
@@ -258,9 +247,8 @@ static void a_directory_that_never_voted_may_be_followed_by_one_that_does(void *
     assert_served();
 }
 
-static void a_foreign_directory_counts_once_the_cluster_has_made_it_a_member(void **state)
+static void a_foreign_directory_counts_once_the_cluster_has_made_it_a_member(void **)
 {
-    (void)state;
     open_with_value(POOL_PLAIN, "repl:3", "012");
     start_empty("012", AS_NEW_CLUSTER);
     assert_refused(CLIENT_GET);

@@ -23,18 +23,16 @@ struct state {
     bool is_absent;
 };
 
-static int open_world(void **state)
+static int open_world(void **)
 {
-    (void)state;
     old_value = value_of(1, 100);
     intent_value = value_of(2, 50000);
     world_open_pool((struct pool){.kind = POOL_TRANSACTIONAL, .delta = 8}, "rs:5,3", "01234");
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     world_close();
     slice_unref(&old_value);
     slice_unref(&intent_value);
@@ -162,9 +160,8 @@ static uint64_t lock_and_roll_back(void)
     return world.done.ttl_left_ms;
 }
 
-static void a_ttl_runs_on_under_locks_that_are_rolled_back(void **state)
+static void a_ttl_runs_on_under_locks_that_are_rolled_back(void **)
 {
-    (void)state;
     put_for(2100);
     for (uint64_t left_ms = 1900; left_ms >= 200; left_ms -= 200)
         assert_in_range(lock_and_roll_back(), left_ms - 5, left_ms + 5);
@@ -177,9 +174,8 @@ static bool puts_miss_host_0(unsigned host_index, const struct request *request)
     return host_index != 0 || (request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CONFIRM);
 }
 
-static void a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl(void **state)
+static void a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl(void **)
 {
-    (void)state;
     put_for(1000);
     const struct client_op renewal = {.kind = CLIENT_PUT,
                                       .access = {.value = old_value,
@@ -194,9 +190,8 @@ static void a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl(voi
     assert_in_range(world_newest(0, 0, "k")->ttl_left_ms, 8800, 9005);
 }
 
-static void an_intent_shows_what_is_left_of_its_timer(void **state)
+static void an_intent_shows_what_is_left_of_its_timer(void **)
 {
-    (void)state;
     lock(put_old());
     world.now_ns += 300 * MS;
     assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = old_value}, "other"), AREG_OK);
@@ -215,9 +210,8 @@ static void a_second_lock_is_stale_at_once(void **state)
     assert_int_equal(world.now_ns, begin_ns);
 }
 
-static void attributes_that_hosts_would_refuse_are_invalid(void **state)
+static void attributes_that_hosts_would_refuse_are_invalid(void **)
 {
-    (void)state;
     const struct client_op valid = lock_op(put_old());
     struct client_op ops[] = {valid, valid, valid, valid};
     ops[0].access.is_conditional = false;
@@ -264,16 +258,14 @@ static void assert_all_kinds_wait(void)
     }
 }
 
-static void other_operations_only_look_until_their_deadline(void **state)
+static void other_operations_only_look_until_their_deadline(void **)
 {
-    (void)state;
     lock(put_old());
     assert_all_kinds_wait();
 }
 
-static void nobody_completes_an_intent_by_waiting_for_it(void **state)
+static void nobody_completes_an_intent_by_waiting_for_it(void **)
 {
-    (void)state;
     abandon(lock_op(put_old()), puts_miss_two_hosts);
     world.hosts[4].is_silent = true; /* So every quorum can decode it. */
     client_peer_down(world.client, world.now_ns, world_peer(4));
@@ -354,9 +346,8 @@ static struct client_op trailing_op(struct state locked)
     return op;
 }
 
-static void a_trailing_put_answers_before_any_host_and_takes_no_room(void **state)
+static void a_trailing_put_answers_before_any_host_and_takes_no_room(void **)
 {
-    (void)state;
     const unsigned room = client_room(world.client);
     for (unsigned i = 0; i < 3; i++) {
         world_submit(trailing_op(lock(put_old())), "k");
@@ -372,9 +363,8 @@ static void a_trailing_put_answers_before_any_host_and_takes_no_room(void **stat
     }
 }
 
-static void a_get_after_a_trailing_put_waits_for_it_and_takes_one_round(void **state)
+static void a_get_after_a_trailing_put_waits_for_it_and_takes_one_round(void **)
 {
-    (void)state;
     world_submit(trailing_op(lock(put_old())), "k");
     assert_true(client_next_done(world.client, &world.done));
     const uint64_t id = world_submit(get, "k");
@@ -386,18 +376,16 @@ static void a_get_after_a_trailing_put_waits_for_it_and_takes_one_round(void **s
     assert_int_equal(world.done.rounds, 1);
 }
 
-static void a_change_of_the_pool_ends_a_trailing_put(void **state)
+static void a_change_of_the_pool_ends_a_trailing_put(void **)
 {
-    (void)state;
     world_submit(trailing_op(lock(put_old())), "k");
     assert_true(client_next_done(world.client, &world.done));
     assert_int_equal(client_use_pool(world.client, NULL), AREG_OK);
     assert_false(client_is_trailing(world.client) || client_has_done(world.client));
 }
 
-static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **state)
+static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **)
 {
-    (void)state;
     struct client_op op = trailing_op(lock(put_old()));
     op.access.value = intent_value;
     assert_int_equal(world_do(op, "k"), AREG_OK);

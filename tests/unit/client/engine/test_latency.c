@@ -16,9 +16,8 @@ static uint64_t submit_get(uint64_t deadline_ns)
     return id;
 }
 
-static void a_running_operation_hurries_after_a_quarter_of_its_time(void **state)
+static void a_running_operation_hurries_after_a_quarter_of_its_time(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     assert_int_equal(client_hurry_ns(world.client), UINT64_MAX);
     submit_get(UINT64_MAX);
@@ -38,9 +37,8 @@ static bool is_reported(enum client_op_kind kind, uint32_t value_bytes, enum are
     return !throttle_allows_bulk(&throttle, 2 * MS);
 }
 
-static void only_small_operations_that_succeeded_are_reported(void **state)
+static void only_small_operations_that_succeeded_are_reported(void **)
 {
-    (void)state;
     assert_true(is_reported(CLIENT_PUT, THROTTLE_SMALL_BYTES, AREG_OK));
     assert_true(is_reported(CLIENT_GET, 0, AREG_ENOTFOUND));
     assert_true(is_reported(CLIENT_STAT, AREG_VALUE_BYTES_MAX, AREG_OK));

@@ -107,9 +107,8 @@ static unsigned list_all(const struct member_keys *members, struct voters voters
     return pages;
 }
 
-static void merged_pages_are_the_newest_of_all_keys_in_order(void **state)
+static void merged_pages_are_the_newest_of_all_keys_in_order(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 300; run++) {
         static struct member_keys members[MEMBER_MAX];
@@ -134,17 +133,15 @@ static void merged_pages_are_the_newest_of_all_keys_in_order(void **state)
     }
 }
 
-static void nothing_at_all_is_a_page(void **state)
+static void nothing_at_all_is_a_page(void **)
 {
-    (void)state;
     static const struct member_keys members[MEMBER_MAX];
     uint64_t found[KEY_MAX];
     assert_int_equal(list_all(members, voters_all(3), false, 1, found), 1);
 }
 
-static void a_page_of_deleted_keys_leads_to_the_next(void **state)
+static void a_page_of_deleted_keys_leads_to_the_next(void **)
 {
-    (void)state;
     static struct member_keys members[MEMBER_MAX];
     for (unsigned j = 0; j < KEY_MAX; j++) {
         members[0].z[j] = 1;

@@ -22,17 +22,15 @@ enum { POOL_COUNT = sizeof pools / sizeof pools[0] };
 
 static struct slice values[6];
 
-static int make_values(void **state)
+static int make_values(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 6; i++)
         values[i] = value_of(i, 100 + i);
     return 0;
 }
 
-static int drop_values(void **state)
+static int drop_values(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 6; i++)
         slice_unref(&values[i]);
     return 0;
@@ -101,9 +99,8 @@ static enum areg_error move(unsigned target, const struct rescue_order *order)
 
 /* ---------------------------------------------------------------- reads and writes */
 
-static void with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works(void **state)
+static void with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works(void **)
 {
-    (void)state;
     char text[WORLD_HOST_COUNT + 1];
     for (unsigned pool = 0; pool < POOL_COUNT; pool++) {
         for (unsigned bits = 0; bits < 1U << strlen(pools[pool].hosts); bits++) {
@@ -128,9 +125,8 @@ static void with_any_corrupt_records_a_read_is_right_or_fails_and_a_write_works(
     }
 }
 
-static void a_corrupt_record_stays_while_the_others_are_a_quorum(void **state)
+static void a_corrupt_record_stays_while_the_others_are_a_quorum(void **)
 {
-    (void)state;
     open_written(4);
     world_corrupt(0, "0", "k");
     assert_int_equal(put(2), AREG_OK);
@@ -140,9 +136,8 @@ static void a_corrupt_record_stays_while_the_others_are_a_quorum(void **state)
     world_close();
 }
 
-static void a_corrupt_record_never_counts_as_empty(void **state)
+static void a_corrupt_record_never_counts_as_empty(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     world_hold(0, "012", "k", tag_of(1), values[0]);
     world_hold(0, "01", "k", tag_of(2), values[1]);
@@ -158,9 +153,8 @@ static void a_corrupt_record_never_counts_as_empty(void **state)
     world_close();
 }
 
-static void a_write_that_cannot_see_the_last_tag_ends_up_above_that_of_an_import(void **state)
+static void a_write_that_cannot_see_the_last_tag_ends_up_above_that_of_an_import(void **)
 {
-    (void)state;
     const uint64_t year_us = UINT64_C(365) * 24 * 3600 * 1000000;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "repl:3", "012");
@@ -182,9 +176,8 @@ static bool host_4_stores_slowly(unsigned host_index, const struct request *requ
     return host_index != 4 || request->kind != MESSAGE_PUT_DATA || world.now_ns >= slow_until_ns;
 }
 
-static void a_put_waits_for_a_slow_member_beside_a_corrupt_one(void **state)
+static void a_put_waits_for_a_slow_member_beside_a_corrupt_one(void **)
 {
-    (void)state;
     for (unsigned is_read = 0; is_read <= 1; is_read++) {
         open_written(4);
         world_hold(0, "123", "k", tag_of(7), values[2]);
@@ -196,9 +189,8 @@ static void a_put_waits_for_a_slow_member_beside_a_corrupt_one(void **state)
     }
 }
 
-static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(void **state)
+static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(void **)
 {
-    (void)state;
     world_open("rs:5,3", "01234");
     const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .access.value = values[2]}, "k");
     world_exchange((struct voters){0x18});
@@ -210,9 +202,8 @@ static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(
     world_close();
 }
 
-static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(void **state)
+static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(void **)
 {
-    (void)state;
     for (unsigned variant = 0; variant < 4; variant++) {
         const bool is_decided = variant & 1;
         open_restored(is_decided);
@@ -246,18 +237,16 @@ static bool overtakes_and_loses_the_put(unsigned host_index, const struct reques
     return true;
 }
 
-static void a_decided_write_is_not_repeated_over_its_own_lost_value(void **state)
+static void a_decided_write_is_not_repeated_over_its_own_lost_value(void **)
 {
-    (void)state;
     open_written(5);
     world.on_request = overtakes_and_loses_the_put;
     assert_int_equal(put(2), AREG_EMAYBE);
     world_close();
 }
 
-static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(void **state)
+static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(void **)
 {
-    (void)state;
     open_written(4);
     world_damage(0, "01", "k");
     world.hosts[4].is_silent = true;
@@ -268,9 +257,8 @@ static void a_value_is_not_called_lost_while_a_member_that_is_down_may_have_it(v
     world_close();
 }
 
-static void a_member_that_is_down_does_not_hide_a_value_that_was_written_anew_during_a_change(void **state)
+static void a_member_that_is_down_does_not_hide_a_value_that_was_written_anew_during_a_change(void **)
 {
-    (void)state;
     for (unsigned pool = 4; pool <= 5; pool++) {
         open_written(pool);
         world_damage(0, "01", "k");
@@ -286,9 +274,8 @@ static void a_member_that_is_down_does_not_hide_a_value_that_was_written_anew_du
 
 /* ---------------------------------------------------------------- moves */
 
-static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **state)
+static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **)
 {
-    (void)state;
     for (unsigned pool = 4; pool <= 5; pool++) {
         open_written(pool);
         world_corrupt(0, "0", "k");
@@ -302,9 +289,8 @@ static void a_dead_host_and_a_corrupt_record_do_not_stop_a_move(void **state)
     }
 }
 
-static void a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum(void **state)
+static void a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum(void **)
 {
-    (void)state;
     for (unsigned pool = 4; pool <= 5; pool++) {
         open_written(pool);
         const unsigned target = world_describe(0, "rs:5,3", "01235");
@@ -319,9 +305,8 @@ static void a_move_replaces_a_corrupt_record_that_the_target_needs_for_a_quorum(
     }
 }
 
-static void a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads(void **state)
+static void a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads(void **)
 {
-    (void)state;
     const struct tag version = open_written(3);
     client_flush(world.client, world.now_ns);
     world_settle();
@@ -338,9 +323,8 @@ static void a_move_that_has_reached_a_minority_does_not_hold_up_decided_reads(vo
     world_close();
 }
 
-static void a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_predecessor_has(void **state)
+static void a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_predecessor_has(void **)
 {
-    (void)state;
     for (unsigned is_unfinished = 0; is_unfinished <= 1; is_unfinished++) {
         const struct tag version = open_written(3);
         const unsigned target = world_describe(0, "repl:3", "345");
@@ -358,9 +342,8 @@ static void a_decided_read_finds_a_moved_value_that_only_a_dead_member_of_the_pr
     }
 }
 
-static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted(void **state)
+static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_deleted(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         open_restored(is_decided);
         world.hosts[4].is_silent = true;
@@ -392,9 +375,8 @@ static bool ends_with_key(uint64_t id, const char *key)
     return key_page_get(&reader, &listed) == AREG_OK && slice_equal(listed.key, slice_borrow(key, strlen(key)));
 }
 
-static void a_listing_asks_all_members_if_one_cannot_read_a_key(void **state)
+static void a_listing_asks_all_members_if_one_cannot_read_a_key(void **)
 {
-    (void)state;
     char key[AREG_KEY_BYTES_MAX + 1] = "";
     memset(key, 'k', AREG_KEY_BYTES_MAX);
     for (unsigned is_ldr = 0; is_ldr <= 1; is_ldr++) {
@@ -422,9 +404,8 @@ static void a_listing_asks_all_members_if_one_cannot_read_a_key(void **state)
     }
 }
 
-static void a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused(void **state)
+static void a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_refused(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     world_hold(0, "01", "k", tag_of(1), values[0]);
     world_corrupt(0, "0", "k");
@@ -456,9 +437,8 @@ static unsigned open_rescue(bool is_decided)
     return target;
 }
 
-static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **state)
+static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         for (enum on_lost on_lost = ON_LOST_KEEP; on_lost <= ON_LOST_OLDER; on_lost++) {
             const unsigned target = open_rescue(is_decided);
@@ -473,9 +453,8 @@ static void a_rescue_replaces_a_lost_value_only_as_it_is_ordered(void **state)
     }
 }
 
-static void a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target(void **state)
+static void a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target(void **)
 {
-    (void)state;
     const unsigned target = open_rescue(true);
     world_hold(target, "01256", "k", tag_of(150), values[2]);
     assert_int_equal(move(target, &(struct rescue_order){.gone = {0x18}}), AREG_OK);
@@ -485,9 +464,8 @@ static void a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_t
     world_close();
 }
 
-static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(void **state)
+static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(void **)
 {
-    (void)state;
     for (unsigned has_source = 0; has_source <= 1; has_source++) {
         world_open_pool((struct pool){.kind = POOL_DECIDED}, "rs:5,3", "01234");
         world_hold(0, has_source ? "01234" : "", "k", tag_of(100), values[0]);
@@ -503,9 +481,8 @@ static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(
 }
 
 /* Force gives each value a new version, so it needs the fragments. A claim alone shows no damage. */
-static void force_replaces_a_decided_value_whose_fragments_in_the_target_are_damaged(void **state)
+static void force_replaces_a_decided_value_whose_fragments_in_the_target_are_damaged(void **)
 {
-    (void)state;
     for (unsigned has_source = 0; has_source <= 1; has_source++) {
         for (enum on_lost on_lost = has_source ? ON_LOST_KEEP : ON_LOST_DELETE; on_lost <= ON_LOST_DELETE; on_lost++) {
             world_open_pool((struct pool){.kind = POOL_DECIDED}, "rs:5,3", "01234");
@@ -523,9 +500,8 @@ static void force_replaces_a_decided_value_whose_fragments_in_the_target_are_dam
     }
 }
 
-static void the_older_value_may_be_one_that_only_the_target_has(void **state)
+static void the_older_value_may_be_one_that_only_the_target_has(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         const unsigned target = open_rescue(is_decided);
         world_hold(target, "01256", "k", tag_of(300), values[2]);
@@ -538,9 +514,8 @@ static void the_older_value_may_be_one_that_only_the_target_has(void **state)
     }
 }
 
-static void a_rescue_needs_no_fragments_of_a_tombstone(void **state)
+static void a_rescue_needs_no_fragments_of_a_tombstone(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "rs:5,3", "01234");
         world_hold(0, "01234", "k", tag_of(100), values[0]);
@@ -556,9 +531,8 @@ static void a_rescue_needs_no_fragments_of_a_tombstone(void **state)
     }
 }
 
-static void force_takes_the_newest_whole_value_and_raises_decided_versions_once(void **state)
+static void force_takes_the_newest_whole_value_and_raises_decided_versions_once(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         const unsigned target = open_rescue(is_decided);
         const struct rescue_order order = {.gone = {0x18}, .is_forced = true};
@@ -573,9 +547,8 @@ static void force_takes_the_newest_whole_value_and_raises_decided_versions_once(
     }
 }
 
-static void force_deletes_no_register_that_has_a_whole_value(void **state)
+static void force_deletes_no_register_that_has_a_whole_value(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         const unsigned target = open_rescue(is_decided);
         const struct rescue_order order = {.gone = {0x18}, .is_forced = true, .on_lost = ON_LOST_DELETE};
@@ -587,9 +560,8 @@ static void force_deletes_no_register_that_has_a_whole_value(void **state)
 }
 
 /* Tags of a decided register do not show which configuration has the later value. */
-static void force_reads_a_pending_configuration_without_a_quorum_and_its_predecessor(void **state)
+static void force_reads_a_pending_configuration_without_a_quorum_and_its_predecessor(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++)
         for (unsigned pending_z = 0; pending_z <= 300; pending_z += 150) {
             world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "repl:3", "012");
@@ -613,9 +585,8 @@ static void force_reads_a_pending_configuration_without_a_quorum_and_its_predece
         }
 }
 
-static void force_reads_any_one_copy_of_every_code(void **state)
+static void force_reads_any_one_copy_of_every_code(void **)
 {
-    (void)state;
     for (unsigned pool = 0; pool < POOL_COUNT; pool++) {
         open_written(pool);
         const struct code code = world.configs[0].code;

@@ -42,9 +42,8 @@ static size_t fragment_bytes(size_t value_bytes, unsigned k)
 
 /* ---------------------------------------------------------------- what is sent */
 
-static void only_the_one_that_is_new_receives_bytes(void **state)
+static void only_the_one_that_is_new_receives_bytes(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 9001);
     open_two("rs:5,3", "01234", "rs:5,3", "01235");
     world_hold(0, "01234", "k", tag, value);
@@ -59,9 +58,8 @@ static void only_the_one_that_is_new_receives_bytes(void **state)
     slice_unref(&value);
 }
 
-static void a_fragment_that_the_replaced_member_cannot_give_is_computed_from_k_others(void **state)
+static void a_fragment_that_the_replaced_member_cannot_give_is_computed_from_k_others(void **)
 {
-    (void)state;
     enum { LACKS, IS_DAMAGED, HAS_OLDER, HAS_NEWER, CASE_COUNT };
     struct slice value = value_of(1, 9001);
     struct slice other = value_of(2, 9001);
@@ -85,9 +83,8 @@ static void a_fragment_that_the_replaced_member_cannot_give_is_computed_from_k_o
     slice_unref(&other);
 }
 
-static void where_all_keep_their_place_nothing_is_fetched(void **state)
+static void where_all_keep_their_place_nothing_is_fetched(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 9001);
     static const char *const codes[][2] = {{"rs:5,3", "rs:5,3"}, {"repl:5", "repl:5"}, {"repl:5", "rs:5,1"}};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
@@ -102,9 +99,8 @@ static void where_all_keep_their_place_nothing_is_fetched(void **state)
     slice_unref(&value);
 }
 
-static void whole_copies_are_kept_at_any_position(void **state)
+static void whole_copies_are_kept_at_any_position(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     open_two("repl:3", "012", "repl:5", "42103");
     world_hold(0, "012", "k", tag, value);
@@ -116,9 +112,8 @@ static void whole_copies_are_kept_at_any_position(void **state)
     slice_unref(&value);
 }
 
-static void fragments_are_not_kept_at_another_position_or_in_another_code(void **state)
+static void fragments_are_not_kept_at_another_position_or_in_another_code(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 5000);
     static const struct {
         const char *code;
@@ -142,9 +137,8 @@ static void fragments_are_not_kept_at_another_position_or_in_another_code(void *
     slice_unref(&value);
 }
 
-static void one_that_came_back_without_its_disk_is_sent_its_fragment(void **state)
+static void one_that_came_back_without_its_disk_is_sent_its_fragment(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 5000);
     world_open("rs:3,2", "012");
     from_index = world_describe(0, "rs:3,2", "012");
@@ -162,9 +156,8 @@ static void one_that_came_back_without_its_disk_is_sent_its_fragment(void **stat
     slice_unref(&value);
 }
 
-static void if_one_can_not_adopt_the_value_is_fetched_after_all(void **state)
+static void if_one_can_not_adopt_the_value_is_fetched_after_all(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 5000);
     /* One member missed the write: it is complete all the same. */
     open_two("rs:5,3", "01234", "rs:5,3", "01235");
@@ -182,9 +175,8 @@ static void if_one_can_not_adopt_the_value_is_fetched_after_all(void **state)
     slice_unref(&value);
 }
 
-static void values_of_no_bytes_and_tombstones_are_moved_like_any(void **state)
+static void values_of_no_bytes_and_tombstones_are_moved_like_any(void **)
 {
-    (void)state;
     static const char *const after[][2] = {{"rs:5,3", "01234"}, {"rs:5,3", "01235"}, {"repl:3", "567"}};
     for (unsigned i = 0; i < sizeof after / sizeof after[0]; i++) {
         struct slice empty = value_of(1, 0);
@@ -204,9 +196,8 @@ static void values_of_no_bytes_and_tombstones_are_moved_like_any(void **state)
     }
 }
 
-static void what_never_completed_need_not_be_moved(void **state)
+static void what_never_completed_need_not_be_moved(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 5000);
     struct slice abandoned = value_of(2, 5000);
     open_two("rs:5,3", "01234", "rs:5,3", "34567");
@@ -226,9 +217,8 @@ static void what_never_completed_need_not_be_moved(void **state)
 /* ---------------------------------------------------------------- members that lack the successor */
 
 /* Only replies that show the successor count, so the worker first sends it to the members that lack it. */
-static void nobody_is_believed_before_it_knows_the_successor(void **state)
+static void nobody_is_believed_before_it_knows_the_successor(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     for (unsigned is_list = 0; is_list <= 1; is_list++) {
         world_open("repl:3", "012");
@@ -254,9 +244,8 @@ static void nobody_is_believed_before_it_knows_the_successor(void **state)
 
 /* ---------------------------------------------------------------- how it ends otherwise */
 
-static void a_move_needs_a_quorum_of_the_target_and_waits_a_while_for_the_rest(void **state)
+static void a_move_needs_a_quorum_of_the_target_and_waits_a_while_for_the_rest(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     open_two("repl:3", "012", "repl:3", "345");
     world_hold(0, "012", "k", tag, value);
@@ -274,9 +263,8 @@ static void a_move_needs_a_quorum_of_the_target_and_waits_a_while_for_the_rest(v
     slice_unref(&value);
 }
 
-static void one_that_has_been_silent_for_long_is_not_waited_for_with_every_register(void **state)
+static void one_that_has_been_silent_for_long_is_not_waited_for_with_every_register(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     open_two("repl:3", "012", "repl:3", "345");
     world.hosts[5].is_silent = true;
@@ -303,9 +291,8 @@ static void one_that_has_been_silent_for_long_is_not_waited_for_with_every_regis
 }
 
 /* What was written before the target was known is lost, and what has been written since is in the target alone. */
-static void a_lost_value_needs_no_move_once_the_target_has_one_as_new(void **state)
+static void a_lost_value_needs_no_move_once_the_target_has_one_as_new(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     struct slice other = value_of(2, 500);
     for (unsigned has = 0; has < 5; has++) {
@@ -345,9 +332,8 @@ static bool end_it(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void what_somebody_has_finished_need_not_be_moved(void **state)
+static void what_somebody_has_finished_need_not_be_moved(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     static const struct {
         enum message_kind at;
@@ -371,9 +357,8 @@ static void what_somebody_has_finished_need_not_be_moved(void **state)
     slice_unref(&value);
 }
 
-static void members_that_are_gone_since_it_was_finished_keep_nobody_waiting(void **state)
+static void members_that_are_gone_since_it_was_finished_keep_nobody_waiting(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     for (unsigned is_list = 0; is_list <= 1; is_list++) {
         open_two("repl:3", "012", "repl:3", "345");
@@ -393,9 +378,8 @@ static void members_that_are_gone_since_it_was_finished_keep_nobody_waiting(void
     slice_unref(&value);
 }
 
-static void a_hint_of_what_is_being_moved_from_changes_nothing(void **state)
+static void a_hint_of_what_is_being_moved_from_changes_nothing(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 500);
     world_open("repl:3", "012");
     from_index = world_describe(0, "repl:3", "345");
@@ -417,9 +401,8 @@ static void a_hint_of_what_is_being_moved_from_changes_nothing(void **state)
     slice_unref(&value);
 }
 
-static void what_the_workers_own_host_has_crosses_no_network(void **state)
+static void what_the_workers_own_host_has_crosses_no_network(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 9001);
     for (unsigned host = 0; host < 5; host++) {
         open_two("rs:5,3", "01234", "rs:5,2", "01234");
@@ -434,9 +417,8 @@ static void what_the_workers_own_host_has_crosses_no_network(void **state)
     slice_unref(&value);
 }
 
-static void a_move_between_strangers_is_refused(void **state)
+static void a_move_between_strangers_is_refused(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned first = world_describe(0, "repl:3", "345");
     const unsigned second = world_describe(first, "repl:3", "567");
@@ -457,9 +439,8 @@ static void a_move_between_strangers_is_refused(void **state)
 
 /* ---------------------------------------------------------------- listings */
 
-static void a_workers_listing_is_of_one_configuration_and_shows_deleted_registers(void **state)
+static void a_workers_listing_is_of_one_configuration_and_shows_deleted_registers(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 50);
     open_two("repl:3", "012", "repl:3", "345");
     world_hold(0, "012", "a", tag, value);

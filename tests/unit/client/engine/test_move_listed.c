@@ -69,9 +69,8 @@ static void move(const struct listed_key *listed)
     assert_int_equal(world_do(op, "k"), AREG_OK);
 }
 
-static void a_listed_value_is_moved_without_a_get_data(void **state)
+static void a_listed_value_is_moved_without_a_get_data(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 100, LISTED_VALUE_BYTES_MAX};
     for (unsigned i = 0; i < 2 * sizeof sizes / sizeof sizes[0]; i++) {
         const bool is_decided = i % 2;
@@ -89,9 +88,8 @@ static void a_listed_value_is_moved_without_a_get_data(void **state)
     }
 }
 
-static void a_listed_value_does_not_replace_a_later_write(void **state)
+static void a_listed_value_does_not_replace_a_later_write(void **)
 {
-    (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
         open_change(is_decided, 100);
         world_hold(0, "01234", "k", tag, value);
@@ -104,9 +102,8 @@ static void a_listed_value_does_not_replace_a_later_write(void **state)
     }
 }
 
-static void a_page_has_the_value_only_if_k_members_send_the_newest_tag(void **state)
+static void a_page_has_the_value_only_if_k_members_send_the_newest_tag(void **)
 {
-    (void)state;
     static const struct {
         size_t value_bytes;
         const char *holders; /* the others have an older value */
@@ -144,9 +141,8 @@ static void show_gap(unsigned host_index, struct reply *reply)
         reply->keys.has_gap = host_index == 0;
 }
 
-static void no_value_is_listed_beside_a_page_with_a_gap(void **state)
+static void no_value_is_listed_beside_a_page_with_a_gap(void **)
 {
-    (void)state;
     open_change(false, 100);
     world_hold(0, "01234", "k", tag, value);
     world.hosts[4].is_silent = true;
@@ -155,9 +151,8 @@ static void no_value_is_listed_beside_a_page_with_a_gap(void **state)
     close_change();
 }
 
-static void a_host_scans_few_keys_for_a_page_and_the_pages_have_all_of_the_parts(void **state)
+static void a_host_scans_few_keys_for_a_page_and_the_pages_have_all_of_the_parts(void **)
 {
-    (void)state;
     enum { COUNT = KEY_PAGE_SCAN_COUNT_MAX + 100, PARTS = 0x10 };
     unsigned left_count = 0;
     open_change(false, 1);

@@ -74,9 +74,8 @@ static void check_move(const struct expected *expected)
     world_close();
 }
 
-static void directories_are_told_anew_and_replicas_keep_their_copies(void **state)
+static void directories_are_told_anew_and_replicas_keep_their_copies(void **)
 {
-    (void)state;
     static const struct expected cases[] = {
         /* The same members: only locations are read and written. */
         {"ldr:3,3", "012345", "ldr:3,3", "012345", "345", "012", 0},
@@ -101,9 +100,8 @@ static void directories_are_told_anew_and_replicas_keep_their_copies(void **stat
 }
 
 /* A value of four bytes can look like a location. */
-static void a_copy_is_never_taken_for_a_location(void **state)
+static void a_copy_is_never_taken_for_a_location(void **)
 {
-    (void)state;
     static const uint8_t bytes[] = {0x38, 0, 0, 0};
     const struct expected to = {"repl:6", "012345", "ldr:3,3", "012345", "345", "012", 0};
     const struct expected from = {"ldr:3,3", "012345", "repl:6", "012345", "345", "012", 0};
@@ -113,9 +111,8 @@ static void a_copy_is_never_taken_for_a_location(void **state)
     slice_unref(&value);
 }
 
-static void a_worker_tells_directories_of_the_successor_and_asks_no_replica_whether_it_knows(void **state)
+static void a_worker_tells_directories_of_the_successor_and_asks_no_replica_whether_it_knows(void **)
 {
-    (void)state;
     value = value_of(1, VALUE_BYTES);
     world_open("ldr:3,3", "012345");
     assert_int_equal(put("k"), AREG_OK);

@@ -44,9 +44,8 @@ static void open_pool(enum pool_kind kind, struct settle_reply reply)
 
 static const struct settle_reply absent = {.result = SETTLED_ABSENT, .tag = {UINT32_MAX, RIVAL_W}};
 
-static void a_read_returns_the_result_of_the_worker_but_asks_for_it_only_after_50_ms(void **state)
+static void a_read_returns_the_result_of_the_worker_but_asks_for_it_only_after_50_ms(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         open_pool(i / 2 ? POOL_TRANSACTIONAL : POOL_PLAIN, absent);
         const uint64_t begin_ns = world.now_ns;
@@ -58,17 +57,15 @@ static void a_read_returns_the_result_of_the_worker_but_asks_for_it_only_after_5
 }
 
 /* It fetches nothing, so only the lists show that it is overrun. */
-static void a_stat_in_a_decided_pool_first_asks_for_a_hold(void **state)
+static void a_stat_in_a_decided_pool_first_asks_for_a_hold(void **)
 {
-    (void)state;
     open_pool(POOL_DECIDED, absent);
     assert_int_equal(rounds_run(stat), AREG_ENOTFOUND);
     assert_true(writer.has_seen_hold);
 }
 
-static void a_read_goes_on_by_itself_after_a_reply_without_a_result(void **state)
+static void a_read_goes_on_by_itself_after_a_reply_without_a_result(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         open_pool(i / 2 ? POOL_DECIDED : POOL_PLAIN, (struct settle_reply){.result = i % 2 ? SETTLED_SAME : 0});
         struct client_op op = get;
@@ -78,9 +75,8 @@ static void a_read_goes_on_by_itself_after_a_reply_without_a_result(void **state
     }
 }
 
-static void workers_transactions_and_calls_in_the_wrong_pool_leave_no_read_to_a_worker(void **state)
+static void workers_transactions_and_calls_in_the_wrong_pool_leave_no_read_to_a_worker(void **)
 {
-    (void)state;
     const struct client_op ops[] = {{.kind = CLIENT_GET, .is_for_settle = true},
                                     {.kind = CLIENT_GET, .access.sees_intents = true},
                                     {.kind = CLIENT_GET, .access.least_pool = POOL_DECIDED}};
@@ -91,9 +87,8 @@ static void workers_transactions_and_calls_in_the_wrong_pool_leave_no_read_to_a_
     }
 }
 
-static void a_conditional_write_is_stale_at_once_unless_the_worker_may_have_found_its_base(void **state)
+static void a_conditional_write_is_stale_at_once_unless_the_worker_may_have_found_its_base(void **)
 {
-    (void)state;
     const struct tag base = {50, RIVAL_W};
     const struct tag tags[] = {absent.tag, base, {UINT32_MAX, 0}};
     for (unsigned i = 0; i < 3; i++) {

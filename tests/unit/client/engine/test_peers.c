@@ -23,9 +23,8 @@ static void greet_seed(uint64_t copy_serial)
     client_receive(world.client, world.now_ns, 0, &hello);
 }
 
-static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
+static void with_a_map_only_the_seed_and_the_members_become_peers(void **)
 {
-    (void)state;
     greet_seed(1);
     assert_int_equal(client_peer_count(world.client), 1);
     world_submit((struct client_op){.kind = CLIENT_STAT}, "k");
@@ -33,9 +32,8 @@ static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
     world_close();
 }
 
-static void a_map_that_a_host_has_announced_is_never_reported_as_absent(void **state)
+static void a_map_that_a_host_has_announced_is_never_reported_as_absent(void **)
 {
-    (void)state;
     const struct client_op stat = {.kind = CLIENT_STAT, .is_in_shard = true, .shard = MAP_SHARD};
     for (uint64_t copy_serial = 0; copy_serial <= 1; copy_serial++) {
         greet_seed(copy_serial);
@@ -70,9 +68,8 @@ static void adopt_new_hosts(uint32_t shard, uint32_t number)
     sweep();
 }
 
-static void a_client_outlasts_thousands_of_hosts(void **state)
+static void a_client_outlasts_thousands_of_hosts(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     for (uint32_t number = 1; number <= 1000; number++)
         adopt_new_hosts(0, number);
@@ -80,9 +77,8 @@ static void a_client_outlasts_thousands_of_hosts(void **state)
     world_close();
 }
 
-static void shards_that_were_used_once_do_not_keep_their_hosts_for_ever(void **state)
+static void shards_that_were_used_once_do_not_keep_their_hosts_for_ever(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     for (uint32_t number = 1; number <= 1000; number++)
         adopt_new_hosts(POOL_SHARD_SPAN + number, number);
@@ -98,9 +94,8 @@ static unsigned allocated_slot_count(void)
     return count;
 }
 
-static void a_sweep_frees_the_slots_of_a_burst(void **state)
+static void a_sweep_frees_the_slots_of_a_burst(void **)
 {
-    (void)state;
     enum { BURST_COUNT = 100 };
     world_open("repl:3", "012");
     const struct client_op get = {.kind = CLIENT_GET, .deadline_ns = world.now_ns + 60000 * MS};
@@ -120,9 +115,8 @@ static void a_sweep_frees_the_slots_of_a_burst(void **state)
     world_close();
 }
 
-static void a_sweep_keeps_the_slot_of_an_operation_that_was_cancelled_before_its_requests(void **state)
+static void a_sweep_keeps_the_slot_of_an_operation_that_was_cancelled_before_its_requests(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const struct client_op get = {.kind = CLIENT_GET};
     assert_int_equal(client_cancel(world.client, world.now_ns, world_submit(get, "k")), AREG_OK);

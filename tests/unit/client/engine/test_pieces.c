@@ -11,18 +11,16 @@ enum { VALUE_BYTES = 3000, DATA_MEMBERS = 0x7 };
 
 static struct slice value;
 
-static int open_world(void **state)
+static int open_world(void **)
 {
-    (void)state;
     world_open("ec:3+2", "01234");
     value = value_of(1, VALUE_BYTES);
     world_hold(0, "01234", "k", (struct tag){1, 1}, value);
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     world_close();
     slice_unref(&value);
     return 0;
@@ -43,16 +41,14 @@ static uint32_t read_piece(uint32_t early)
     return asked.bits;
 }
 
-static void pieces_come_from_the_data_members_even_if_the_others_reply_first(void **state)
+static void pieces_come_from_the_data_members_even_if_the_others_reply_first(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3 * ALL_ASKED_INTERVAL; i++)
         assert_int_equal(read_piece(0x1F & ~DATA_MEMBERS), DATA_MEMBERS);
 }
 
-static void a_read_of_a_piece_leaves_the_other_members_alone(void **state)
+static void a_read_of_a_piece_leaves_the_other_members_alone(void **)
 {
-    (void)state;
     assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "k"), AREG_OK);
     world.now_ns += 1000 * MS; /* for the confirmation */
     world_tick();
@@ -64,9 +60,8 @@ static void a_read_of_a_piece_leaves_the_other_members_alone(void **state)
     assert_int_equal(world_sent(0, MESSAGE_GET_DATA, -1).bits, DATA_MEMBERS);
 }
 
-static void a_member_that_was_late_is_spared_for_a_while(void **state)
+static void a_member_that_was_late_is_spared_for_a_while(void **)
 {
-    (void)state;
     assert_int_equal(read_piece(0), DATA_MEMBERS);
     world.hosts[1].is_silent = true;
     assert_true(read_piece(0) & ~DATA_MEMBERS);
@@ -88,9 +83,8 @@ static void read_with_delay(uint64_t delay_ns)
     assert_true(world_run(id, world.now_ns + 3000 * MS));
 }
 
-static void a_distant_member_is_spared_although_it_is_never_overtaken(void **state)
+static void a_distant_member_is_spared_although_it_is_never_overtaken(void **)
 {
-    (void)state;
     read_with_delay(1 * MS);
     assert_int_equal(read_piece(0), DATA_MEMBERS);
     read_with_delay(30 * MS);

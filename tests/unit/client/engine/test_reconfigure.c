@@ -88,9 +88,8 @@ static void accept_at(unsigned host_index, unsigned config_index)
 
 /* ---------------------------------------------------------------- all goes well */
 
-static void a_change_goes_through_its_steps_in_order(void **state)
+static void a_change_goes_through_its_steps_in_order(void **)
 {
-    (void)state;
     world_open("rs:5,3", "01234");
     assert_int_equal(world_do(change("rs:5,3", "01235"), ""), AREG_OK);
     assert_string_equal(conversation(0), "RHJPAWTF");
@@ -143,9 +142,8 @@ static bool watch(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void whoever_watches_sees_each_step(void **state)
+static void whoever_watches_sees_each_step(void **)
 {
-    (void)state;
     struct reconfigure_progress progress;
     world_open("repl:3", "012");
     world.on_request = watch;
@@ -158,9 +156,8 @@ static void whoever_watches_sees_each_step(void **state)
     world_close();
 }
 
-static void a_look_changes_nothing(void **state)
+static void a_look_changes_nothing(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     assert_int_equal(world_do(look, ""), AREG_OK);
     assert_outcome(0, -1);
@@ -177,9 +174,8 @@ static void a_look_changes_nothing(void **state)
     world_close();
 }
 
-static void a_look_asks_the_members_of_what_is_pending_whether_it_is_over(void **state)
+static void a_look_asks_the_members_of_what_is_pending_whether_it_is_over(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned over = world_describe(0, "repl:3", "345");
     world_install(over, "012");
@@ -198,9 +194,8 @@ static bool is_not_of_the_new(unsigned host_index, const struct request *request
     return host_index < 3;
 }
 
-static void a_look_does_not_insist_on_the_members_of_what_is_pending(void **state)
+static void a_look_does_not_insist_on_the_members_of_what_is_pending(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
@@ -210,9 +205,8 @@ static void a_look_does_not_insist_on_the_members_of_what_is_pending(void **stat
     world_close();
 }
 
-static void with_nothing_pending_there_is_nothing_to_finish(void **state)
+static void with_nothing_pending_there_is_nothing_to_finish(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     assert_int_equal(world_do(finish, ""), AREG_OK);
     /* The PREPARE ensures that no proposal of a dead admin can still take effect. */
@@ -221,9 +215,8 @@ static void with_nothing_pending_there_is_nothing_to_finish(void **state)
     world_close();
 }
 
-static void what_was_accepted_and_never_installed_is_finished_too(void **state)
+static void what_was_accepted_and_never_installed_is_finished_too(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned theirs = world_describe(0, "repl:3", "123");
     world_install(theirs, "");
@@ -237,9 +230,8 @@ static void what_was_accepted_and_never_installed_is_finished_too(void **state)
 
 /* ---------------------------------------------------------------- competing changes */
 
-static void what_is_pending_is_finished_first_and_then_the_change_is_stale(void **state)
+static void what_is_pending_is_finished_first_and_then_the_change_is_stale(void **)
 {
-    (void)state;
     for (unsigned goal = 0; goal <= 1; goal++) {
         world_open("repl:3", "012");
         const unsigned theirs = world_describe(0, "repl:3", "123");
@@ -256,9 +248,8 @@ static void what_is_pending_is_finished_first_and_then_the_change_is_stale(void 
     }
 }
 
-static void a_change_made_for_another_configuration_is_stale(void **state)
+static void a_change_made_for_another_configuration_is_stale(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     struct client_op op = change("repl:3", "345");
     op.change.expected.bytes[0] ^= 1;
@@ -268,9 +259,8 @@ static void a_change_made_for_another_configuration_is_stale(void **state)
     world_close();
 }
 
-static void a_value_that_somebody_else_had_accepted_is_finished_and_ours_is_stale(void **state)
+static void a_value_that_somebody_else_had_accepted_is_finished_and_ours_is_stale(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned theirs = world_describe(0, "repl:3", "123");
     world_install(theirs, "");
@@ -288,9 +278,8 @@ static void a_value_that_somebody_else_had_accepted_is_finished_and_ours_is_stal
     world_close();
 }
 
-static void a_refused_ballot_is_tried_again_larger_after_a_pause(void **state)
+static void a_refused_ballot_is_tried_again_larger_after_a_pause(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     /* Two of three have promised something larger. */
     promise_at(0, (struct ballot){30, 5});
@@ -320,9 +309,8 @@ static bool outbid(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void a_proposer_that_is_outbid_time_and_again_gets_through_in_the_end(void **state)
+static void a_proposer_that_is_outbid_time_and_again_gets_through_in_the_end(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     refusal_count = 20;
     world.on_request = outbid;
@@ -340,9 +328,8 @@ static bool decide_meanwhile(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void a_decision_that_a_member_shows_is_finished_without_another_vote(void **state)
+static void a_decision_that_a_member_shows_is_finished_without_another_vote(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned theirs = world_describe(0, "repl:3", "123");
     world.on_request = decide_meanwhile;
@@ -374,9 +361,8 @@ static bool overtake(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void what_somebody_else_has_finalized_is_done_if_it_was_ours(void **state)
+static void what_somebody_else_has_finalized_is_done_if_it_was_ours(void **)
 {
-    (void)state;
     static const enum message_kind kinds[] = {MESSAGE_PREPARE, MESSAGE_ACCEPT, MESSAGE_WRITE_CONFIG, MESSAGE_TRANSFER,
                                               MESSAGE_FINALIZE};
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -390,9 +376,8 @@ static void what_somebody_else_has_finalized_is_done_if_it_was_ours(void **state
     }
 }
 
-static void what_was_ours_and_has_been_superseded_is_done_as_far_as_can_be_told(void **state)
+static void what_was_ours_and_has_been_superseded_is_done_as_far_as_can_be_told(void **)
 {
-    (void)state;
     static const struct {
         enum message_kind at;
         unsigned more_count;
@@ -415,9 +400,8 @@ static void what_was_ours_and_has_been_superseded_is_done_as_far_as_can_be_told(
     }
 }
 
-static void what_somebody_else_has_finalized_makes_ours_stale(void **state)
+static void what_somebody_else_has_finalized_makes_ours_stale(void **)
 {
-    (void)state;
     static const enum message_kind kinds[] = {MESSAGE_READ_CONFIG, MESSAGE_PREPARE, MESSAGE_ACCEPT};
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         world_open("repl:3", "012");
@@ -431,9 +415,8 @@ static void what_somebody_else_has_finalized_makes_ours_stale(void **state)
     }
 }
 
-static void members_that_are_gone_are_no_obstacle_to_finding_the_end(void **state)
+static void members_that_are_gone_are_no_obstacle_to_finding_the_end(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "");
@@ -452,9 +435,8 @@ static bool s4_does_not_join(unsigned host_index, const struct request *request)
     return host_index != 4 || request->kind != MESSAGE_JOIN;
 }
 
-static void one_that_does_not_join_stops_the_change_before_anything_is_decided(void **state)
+static void one_that_does_not_join_stops_the_change_before_anything_is_decided(void **)
 {
-    (void)state;
     for (unsigned is_at_join = 0; is_at_join <= 1; is_at_join++) {
         world_open("repl:3", "012");
         world.hosts[4].is_silent = !is_at_join;
@@ -471,9 +453,8 @@ static void one_that_does_not_join_stops_the_change_before_anything_is_decided(v
     }
 }
 
-static void one_that_is_held_proposes_nothing_before_it_is_told_to(void **state)
+static void one_that_is_held_proposes_nothing_before_it_is_told_to(void **)
 {
-    (void)state;
     for (unsigned is_let_go = 0; is_let_go <= 1; is_let_go++) {
         static struct reconfigure_progress progress;
         world_open("repl:3", "012");
@@ -506,9 +487,8 @@ static void refuse_to_join(unsigned host_index, struct reply *reply)
         reply->status = REPLY_INVALID;
 }
 
-static void one_that_is_not_who_it_should_be_or_refuses_is_told_at_once(void **state)
+static void one_that_is_not_who_it_should_be_or_refuses_is_told_at_once(void **)
 {
-    (void)state;
     for (unsigned is_at_join = 0; is_at_join <= 1; is_at_join++) {
         world_open("repl:3", "012");
         world.on_reply = is_at_join ? refuse_to_join : be_somebody_else;
@@ -522,9 +502,8 @@ static void one_that_is_not_who_it_should_be_or_refuses_is_told_at_once(void **s
     }
 }
 
-static void a_minority_of_the_old_and_of_the_new_may_be_down(void **state)
+static void a_minority_of_the_old_and_of_the_new_may_be_down(void **)
 {
-    (void)state;
     world_open("repl:5", "01234");
     world.hosts[0].is_silent = world.hosts[1].is_silent = true;
     const uint64_t begun_ns = world.now_ns;
@@ -536,9 +515,8 @@ static void a_minority_of_the_old_and_of_the_new_may_be_down(void **state)
     world_close();
 }
 
-static void a_worker_that_dies_is_replaced(void **state)
+static void a_worker_that_dies_is_replaced(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
@@ -555,9 +533,8 @@ static void a_worker_that_dies_is_replaced(void **state)
     world_close();
 }
 
-static void nothing_is_finalized_before_every_slice_is_moved(void **state)
+static void nothing_is_finalized_before_every_slice_is_moved(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
@@ -577,9 +554,8 @@ static void nothing_is_finalized_before_every_slice_is_moved(void **state)
 
 /* ---------------------------------------------------------------- deadlines */
 
-static void a_transfer_may_take_longer_than_the_deadline_as_long_as_workers_answer(void **state)
+static void a_transfer_may_take_longer_than_the_deadline_as_long_as_workers_answer(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
@@ -592,9 +568,8 @@ static void a_transfer_may_take_longer_than_the_deadline_as_long_as_workers_answ
     world_close();
 }
 
-static void a_transfer_whose_workers_are_all_silent_ends_and_tells_what_is_pending(void **state)
+static void a_transfer_whose_workers_are_all_silent_ends_and_tells_what_is_pending(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     world_install(after, "012");
@@ -613,9 +588,8 @@ static void a_transfer_whose_workers_are_all_silent_ends_and_tells_what_is_pendi
     world_close();
 }
 
-static void one_that_is_cancelled_tells_what_it_leaves(void **state)
+static void one_that_is_cancelled_tells_what_it_leaves(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const uint64_t id = world_submit(change("repl:3", "345"), "");
     world.hosts[3].is_silent = world.hosts[4].is_silent = true;
@@ -628,9 +602,8 @@ static void one_that_is_cancelled_tells_what_it_leaves(void **state)
     world_close();
 }
 
-static void the_pace_is_passed_on(void **state)
+static void the_pace_is_passed_on(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     struct client_op op = change("repl:3", "345");
     op.change.bytes_per_s = 4711;
@@ -646,9 +619,8 @@ static bool is_no_transfer(unsigned host_index, const struct request *request)
     return request->kind != MESSAGE_TRANSFER;
 }
 
-static void one_that_yields_leaves_the_pace_of_a_pending_rescue_as_it_is(void **state)
+static void one_that_yields_leaves_the_pace_of_a_pending_rescue_as_it_is(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     struct client_op rescue = change("repl:3", "345");
     snprintf(wanted.reason, sizeof wanted.reason, RESCUE_REASON);

@@ -24,9 +24,8 @@ static bool finalize_at(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void retired_members_send_every_phase_on(void **state)
+static void retired_members_send_every_phase_on(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 777);
     static const struct {
         enum client_op_kind kind;
@@ -76,9 +75,8 @@ static bool only_one_lists(unsigned host_index, const struct request *request)
 }
 
 /* The listing alone still holds on to the configuration whose members it asks. */
-static void a_client_may_be_destroyed_while_it_lists_what_is_retired(void **state)
+static void a_client_may_be_destroyed_while_it_lists_what_is_retired(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 10);
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
@@ -114,9 +112,8 @@ static bool delay_first(unsigned host_index, const struct request *request)
     return false;
 }
 
-static void a_late_answer_does_not_lead_back(void **state)
+static void a_late_answer_does_not_lead_back(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 777);
     const unsigned after = open_pending("repl:3", "repl:3", "012");
     world_hold(after, "345", "k", new_tag, value);
@@ -145,9 +142,8 @@ static void a_late_answer_does_not_lead_back(void **state)
     slice_unref(&value);
 }
 
-static void after_two_hops_the_chain_is_followed_to_its_end(void **state)
+static void after_two_hops_the_chain_is_followed_to_its_end(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 777);
     world_open("repl:3", "012");
     const unsigned second = world_describe(0, "rs:3,2", "345");
@@ -167,9 +163,8 @@ static void after_two_hops_the_chain_is_followed_to_its_end(void **state)
     slice_unref(&value);
 }
 
-static void if_nobody_of_it_answers_any_host_tells_which_is_in_use(void **state)
+static void if_nobody_of_it_answers_any_host_tells_which_is_in_use(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 777);
     for (unsigned phase = 0; phase <= 1; phase++) {
         world_open("repl:3", "012");
@@ -190,9 +185,8 @@ static void if_nobody_of_it_answers_any_host_tells_which_is_in_use(void **state)
     slice_unref(&value);
 }
 
-static void hints_are_not_asked_for_while_members_answer(void **state)
+static void hints_are_not_asked_for_while_members_answer(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 777);
     world_open("repl:3", "012");
     for (unsigned i = 0; i < 100; i++)
@@ -202,9 +196,8 @@ static void hints_are_not_asked_for_while_members_answer(void **state)
     slice_unref(&value);
 }
 
-static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing(void **state)
+static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     const unsigned after = world_describe(0, "repl:3", "345");
     struct config elsewhere = world.configs[after];
@@ -236,9 +229,8 @@ static void a_hint_of_nonsense_of_the_past_or_of_another_cluster_changes_nothing
 
 /* ---------------------------------------------------------------- host ids */
 
-static void the_cluster_of_a_host_is_forgotten_with_its_connection(void **state)
+static void the_cluster_of_a_host_is_forgotten_with_its_connection(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     world_settle();
     assert_true(client_peer_name(world.client, 0).has_cluster);

@@ -66,9 +66,8 @@ static void open_with_one_full_and_one_down(unsigned pool_index)
     world.hosts[1].is_silent = true;
 }
 
-static void a_full_host_that_missed_a_growth_takes_a_smaller_value_if_another_is_down(void **state)
+static void a_full_host_that_missed_a_growth_takes_a_smaller_value_if_another_is_down(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < POOL_COUNT; i++) {
         open_with_one_full_and_one_down(i);
         assert_int_equal(put(SMALL), AREG_OK);
@@ -77,9 +76,8 @@ static void a_full_host_that_missed_a_growth_takes_a_smaller_value_if_another_is
     }
 }
 
-static void a_larger_value_is_not_sent_before_a_quorum_has_shown_room(void **state)
+static void a_larger_value_is_not_sent_before_a_quorum_has_shown_room(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < POOL_COUNT; i++) {
         open_with_one_full_and_one_down(i);
         const unsigned from = world.log_count;
@@ -90,9 +88,8 @@ static void a_larger_value_is_not_sent_before_a_quorum_has_shown_room(void **sta
     }
 }
 
-static void a_change_that_lacks_room_takes_smaller_values_and_then_ends(void **state)
+static void a_change_that_lacks_room_takes_smaller_values_and_then_ends(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < POOL_COUNT; i++) {
         open_pool(i);
         assert_int_equal(put(MEDIUM), AREG_OK);
@@ -120,9 +117,8 @@ static bool fill_two_at_put(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void a_write_that_some_hosts_have_stored_ends_on_hosts_that_filled_up_meanwhile(void **state)
+static void a_write_that_some_hosts_have_stored_ends_on_hosts_that_filled_up_meanwhile(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < POOL_COUNT; i++) {
         open_pool(i);
         world.on_request = fill_two_at_put;
@@ -144,9 +140,8 @@ static bool refuse_on_two(unsigned host_index, const struct request *request)
     return false;
 }
 
-static void full_hosts_fail_a_repeated_claim_at_once_and_a_sent_value_only_at_the_deadline(void **state)
+static void full_hosts_fail_a_repeated_claim_at_once_and_a_sent_value_only_at_the_deadline(void **)
 {
-    (void)state;
     for (unsigned is_sent = 0; is_sent <= 1; is_sent++) {
         open_pool(1);
         refused_kind = is_sent ? MESSAGE_PUT_DATA : MESSAGE_CLAIM;

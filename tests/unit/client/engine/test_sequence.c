@@ -17,9 +17,8 @@ static enum areg_error list(void)
 
 /* ---------------------------------------------------------------- one pending configuration */
 
-static void a_read_takes_the_newest_of_both_and_writes_it_to_the_last(void **state)
+static void a_read_takes_the_newest_of_both_and_writes_it_to_the_last(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 1000);
     struct slice other = value_of(2, 1000);
     /* The newest is in the first, in the second, in both. */
@@ -43,9 +42,8 @@ static void a_read_takes_the_newest_of_both_and_writes_it_to_the_last(void **sta
     slice_unref(&other);
 }
 
-static void what_is_lost_is_read_from_the_successor_if_it_was_written_there(void **state)
+static void what_is_lost_is_read_from_the_successor_if_it_was_written_there(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 1000);
     struct slice other = value_of(2, 1000);
     for (unsigned is_newer = 0; is_newer <= 1; is_newer++) {
@@ -65,9 +63,8 @@ static void what_is_lost_is_read_from_the_successor_if_it_was_written_there(void
     slice_unref(&other);
 }
 
-static void a_register_that_was_never_written_is_so_in_both(void **state)
+static void a_register_that_was_never_written_is_so_in_both(void **)
 {
-    (void)state;
     const unsigned after = open_pending("repl:3", "rs:3,2", "012");
     assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
     assert_int_equal(voters_count(world_sent(0, MESSAGE_GET_DATA, (int)after)), 3);
@@ -75,9 +72,8 @@ static void a_register_that_was_never_written_is_so_in_both(void **state)
     world_close();
 }
 
-static void a_tombstone_is_carried_like_any_value(void **state)
+static void a_tombstone_is_carried_like_any_value(void **)
 {
-    (void)state;
     const unsigned after = open_pending("rs:3,2", "repl:3", "012");
     world_hold_tombstone(0, "012", "k", new_tag);
     assert_int_equal(world_do(get, "k"), AREG_ENOTFOUND);
@@ -93,9 +89,8 @@ static void a_tombstone_is_carried_like_any_value(void **state)
     world_close();
 }
 
-static void a_write_puts_into_the_last_above_the_tags_of_both(void **state)
+static void a_write_puts_into_the_last_above_the_tags_of_both(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 1000);
     for (unsigned where = 0; where <= 1; where++) {
         const unsigned after = open_pending("repl:3", "rs:3,2", "012");
@@ -111,9 +106,8 @@ static void a_write_puts_into_the_last_above_the_tags_of_both(void **state)
     slice_unref(&value);
 }
 
-static void a_listing_is_of_the_keys_of_both(void **state)
+static void a_listing_is_of_the_keys_of_both(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 10);
     const unsigned after = open_pending("repl:3", "rs:3,2", "012");
     world_hold(0, "012", "a", old_tag, value);
@@ -139,9 +133,8 @@ static bool majority_knows(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void what_few_have_shown_is_told_to_a_majority_before_going_on(void **state)
+static void what_few_have_shown_is_told_to_a_majority_before_going_on(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 100);
     static const char *const shown_by[] = {"0", "1", "01", "02", "12", "012"};
     for (unsigned kind = 0; kind < 3; kind++) {
@@ -168,9 +161,8 @@ static bool no_write_config(unsigned host_index, const struct request *request)
     return request->kind != MESSAGE_WRITE_CONFIG || host_index == 0;
 }
 
-static void without_a_majority_that_knows_it_nothing_goes_on(void **state)
+static void without_a_majority_that_knows_it_nothing_goes_on(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 100);
     const unsigned after = open_pending("repl:3", "repl:3", "0");
     world.on_request = no_write_config;
@@ -183,9 +175,8 @@ static void without_a_majority_that_knows_it_nothing_goes_on(void **state)
     slice_unref(&value);
 }
 
-static void what_one_has_read_the_next_one_knows(void **state)
+static void what_one_has_read_the_next_one_knows(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 100);
     const unsigned after = open_pending("repl:3", "repl:3", "012");
     world_hold(0, "012", "k", old_tag, value);
@@ -217,9 +208,8 @@ static bool install_at_put(unsigned host_index, const struct request *request)
     return true;
 }
 
-static void a_put_that_meets_a_successor_goes_on_there_with_the_same_tag(void **state)
+static void a_put_that_meets_a_successor_goes_on_there_with_the_same_tag(void **)
 {
-    (void)state;
     static const char *const arrivals[] = {"0", "1", "2", "012"};
     struct slice value = value_of(3, 5000);
     for (unsigned i = 0; i < sizeof arrivals / sizeof arrivals[0]; i++) {
@@ -252,9 +242,8 @@ static bool silent_successor(unsigned host_index, const struct request *request)
     return host_index < 3;
 }
 
-static void what_is_put_never_counts_where_a_successor_was_shown(void **state)
+static void what_is_put_never_counts_where_a_successor_was_shown(void **)
 {
-    (void)state;
     struct slice value = value_of(3, 500);
     world_open("repl:3", "012");
     arriving = world_describe(0, "repl:3", "345");
@@ -269,9 +258,8 @@ static void what_is_put_never_counts_where_a_successor_was_shown(void **state)
     slice_unref(&value);
 }
 
-static void nothing_is_confirmed_where_a_successor_was_shown(void **state)
+static void nothing_is_confirmed_where_a_successor_was_shown(void **)
 {
-    (void)state;
     struct slice value = value_of(3, 500);
     world_open("rs:3,2", "012");
     const unsigned after = arriving = world_describe(0, "rs:3,2", "345");
@@ -286,9 +274,8 @@ static void nothing_is_confirmed_where_a_successor_was_shown(void **state)
     slice_unref(&value);
 }
 
-static void a_delayed_put_meets_the_successor_that_came_meanwhile(void **state)
+static void a_delayed_put_meets_the_successor_that_came_meanwhile(void **)
 {
-    (void)state;
     struct slice value = value_of(3, 500);
     world_open("repl:3", "012");
     const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "k");
@@ -306,9 +293,8 @@ static void a_delayed_put_meets_the_successor_that_came_meanwhile(void **state)
 
 /* ---------------------------------------------------------------- from one code to another */
 
-static void values_are_cut_anew_byte_for_byte(void **state)
+static void values_are_cut_anew_byte_for_byte(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 2, 3, 7, 1000, 65537};
     static const struct {
         const char *code;
@@ -337,9 +323,8 @@ static void values_are_cut_anew_byte_for_byte(void **state)
     }
 }
 
-static void a_value_of_which_only_k_fragments_are_at_hand_is_cut_for_all(void **state)
+static void a_value_of_which_only_k_fragments_are_at_hand_is_cut_for_all(void **)
 {
-    (void)state;
     struct slice value = value_of(4, 9000);
     world_open("rs:5,3", "01234");
     const unsigned after = world_describe(0, "rs:5,3", "34567");
@@ -355,9 +340,8 @@ static void a_value_of_which_only_k_fragments_are_at_hand_is_cut_for_all(void **
 
 /* ---------------------------------------------------------------- conditional writes */
 
-static void a_conditional_write_compares_with_the_newest_of_both(void **state)
+static void a_conditional_write_compares_with_the_newest_of_both(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 300);
     struct slice newer = value_of(2, 300);
     for (unsigned is_stale = 0; is_stale <= 1; is_stale++) {
@@ -378,9 +362,8 @@ static void a_conditional_write_compares_with_the_newest_of_both(void **state)
     slice_unref(&newer);
 }
 
-static void a_tag_of_an_abandoned_write_is_no_reason_to_refuse_one(void **state)
+static void a_tag_of_an_abandoned_write_is_no_reason_to_refuse_one(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 300);
     struct slice abandoned = value_of(2, 300);
     world_open("rs:5,3", "01234");
@@ -399,9 +382,8 @@ static void a_tag_of_an_abandoned_write_is_no_reason_to_refuse_one(void **state)
     slice_unref(&abandoned);
 }
 
-static void what_a_refused_conditional_write_tells_is_in_the_last_first(void **state)
+static void what_a_refused_conditional_write_tells_is_in_the_last_first(void **)
 {
-    (void)state;
     struct slice value = value_of(1, 300);
     const unsigned after = open_pending("rs:3,2", "repl:3", "012");
     world_hold(0, "012", "k", new_tag, value);

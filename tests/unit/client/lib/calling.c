@@ -19,9 +19,8 @@ void reopen(uint32_t inflight_max)
     assert_ok(areg_open(&client, local_hosts_seeds(hosts), &options));
 }
 
-int start_waiting(void **state)
+int start_waiting(void **)
 {
-    (void)state;
     hosts = local_hosts_start_two_pools("rs:3,1", SHARD_COUNT);
     polls = false;
     reopen(0);
@@ -35,9 +34,8 @@ int start_polling(void **state)
     return 0;
 }
 
-int stop(void **state)
+int stop(void **)
 {
-    (void)state;
     areg_close(client);
     client = NULL;
     areg_call_free(expected);

@@ -25,10 +25,7 @@ int start_waiting(void **state);
 int start_polling(void **state);
 int stop(void **state);
 #define WAITING(test) cmocka_unit_test_setup_teardown(test, start_waiting, stop)
-#define POLLING(test)                                                                                                  \
-    {                                                                                                                  \
-#test " (poll)", test, start_polling, stop, NULL                                                               \
-    }
+#define POLLING(test) {#test " (poll)", test, start_polling, stop, NULL}
 #define BOTH_WAYS(test) WAITING(test), POLLING(test)
 
 #define assert_ok(call) assert_int_equal(call, AREG_OK)

@@ -15,9 +15,8 @@ static const char *key_of(char key[KEY_BYTES], const char *prefix, unsigned numb
     return key;
 }
 
-static void thousands_of_calls_share_few_tickets_and_keep_their_order(void **state)
+static void thousands_of_calls_share_few_tickets_and_keep_their_order(void **)
 {
-    (void)state;
     enum { CALL_COUNT = 2000, KEY_COUNT = 20 };
     static struct areg_call *calls[CALL_COUNT];
     char key[KEY_BYTES];
@@ -38,9 +37,8 @@ static void thousands_of_calls_share_few_tickets_and_keep_their_order(void **sta
     assert_memory_equal(RUN(GET, key)->data, &last, sizeof last);
 }
 
-static void calls_that_change_one_key_take_turns(void **state)
+static void calls_that_change_one_key_take_turns(void **)
 {
-    (void)state;
     enum { CALL_COUNT = 200 };
     struct areg_call *calls[CALL_COUNT];
     for (unsigned i = 0; i < CALL_COUNT; i++)
@@ -50,9 +48,8 @@ static void calls_that_change_one_key_take_turns(void **state)
     assert_int_equal(areg_counter(client, AREG_COUNT_WRITES), CALL_COUNT);
 }
 
-static void a_call_that_waits_for_its_turn_lasts_while_others_succeed(void **state)
+static void a_call_that_waits_for_its_turn_lasts_while_others_succeed(void **)
 {
-    (void)state;
     enum { TIMEOUT_MS = 1000 };
     struct areg_call *update = BEGIN(UPDATE, "n");
     assert_ok(await(update));
@@ -67,9 +64,8 @@ static void a_call_that_waits_for_its_turn_lasts_while_others_succeed(void **sta
     assert_text(client, "n", "2");
 }
 
-static void calls_that_wait_behind_an_outage_end_at_their_timeout(void **state)
+static void calls_that_wait_behind_an_outage_end_at_their_timeout(void **)
 {
-    (void)state;
     reopen(1);
     RUN(PUT, "k");
     set_faults(LOCAL_SILENT);
@@ -79,9 +75,8 @@ static void calls_that_wait_behind_an_outage_end_at_their_timeout(void **state)
     areg_call_free(first);
 }
 
-static void a_dead_shard_leaves_tickets_to_the_others(void **state)
+static void a_dead_shard_leaves_tickets_to_the_others(void **)
 {
-    (void)state;
     char key[KEY_BYTES];
     reopen(8);
     RUN(PUT, "k");
@@ -94,9 +89,8 @@ static void a_dead_shard_leaves_tickets_to_the_others(void **state)
             RUN(INCREMENT, key, .delta = 1);
 }
 
-static void a_dead_pool_leaves_tickets_to_the_others(void **state)
+static void a_dead_pool_leaves_tickets_to_the_others(void **)
 {
-    (void)state;
     char key[KEY_BYTES];
     reopen(SHARD_COUNT);
     RUN(PUT, "k");
@@ -108,9 +102,8 @@ static void a_dead_pool_leaves_tickets_to_the_others(void **state)
     assert_text(client, "k", "");
 }
 
-static void a_renewal_goes_before_the_calls_that_wait(void **state)
+static void a_renewal_goes_before_the_calls_that_wait(void **)
 {
-    (void)state;
     enum { CALL_COUNT = 100 };
     reopen(1);
     RUN(QUEUE_PUSH, "q");
@@ -125,9 +118,8 @@ static void a_renewal_goes_before_the_calls_that_wait(void **state)
     assert_ok(finish(last));
 }
 
-static void a_limited_call_is_refused_at_inflight_max(void **state)
+static void a_limited_call_is_refused_at_inflight_max(void **)
 {
-    (void)state;
     struct areg_call *refused;
     reopen(1);
     RUN(UPDATE, "paused");
@@ -137,9 +129,8 @@ static void a_limited_call_is_refused_at_inflight_max(void **state)
     RUN(GET, "k", .flags = AREG_CALL_LIMIT);
 }
 
-static void a_call_gets_the_ticket_of_an_outcome_that_was_kept(void **state)
+static void a_call_gets_the_ticket_of_an_outcome_that_was_kept(void **)
 {
-    (void)state;
     const struct areg_request put = {.op = AREG_PUT, .key = "k", .key_bytes = 1, .done = AREG_KEEP};
     struct areg_result result;
     uint64_t id;

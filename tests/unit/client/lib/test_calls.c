@@ -26,9 +26,8 @@ static enum areg_error cancel(struct areg_call *call)
 
 /* ---------------------------------------------------------------- the kinds */
 
-static void registers_are_read_written_and_deleted(void **state)
+static void registers_are_read_written_and_deleted(void **)
 {
-    (void)state;
     EXPECT(AREG_ENOTFOUND, GET, "k");
     const struct areg_tag first = RUN(PUT, "k", DATA("one"))->tag;
     assert_memory_equal(&RUN(GET, "k")->tag, &first, sizeof first);
@@ -43,9 +42,8 @@ static void registers_are_read_written_and_deleted(void **state)
     EXPECT(AREG_ENOTFOUND, STAT, "k");
 }
 
-static void counters_and_fenced_registers_keep_their_rules(void **state)
+static void counters_and_fenced_registers_keep_their_rules(void **)
 {
-    (void)state;
     assert_int_equal(RUN(INCREMENT, "n", .delta = 5)->sum, 5);
     assert_int_equal(RUN(INCREMENT, "n", .delta = -7)->sum, -2);
     EXPECT(AREG_ENOTFOUND, FENCED_GET, "f", .token = 2);
@@ -55,9 +53,8 @@ static void counters_and_fenced_registers_keep_their_rules(void **state)
     assert_non_null(strstr(EXPECT(AREG_EINVAL, INCREMENT, "f", .delta = 1)->detail, "other than a counter"));
 }
 
-static void a_create_succeeds_only_without_a_value(void **state)
+static void a_create_succeeds_only_without_a_value(void **)
 {
-    (void)state;
     struct areg_tag tag;
     const struct areg_tag first = RUN(CREATE, "k", DATA("one"))->tag;
     assert_int_equal(areg_create(client, "k", 1, "two", 3, NULL, &tag), AREG_ESTALE);
@@ -68,9 +65,8 @@ static void a_create_succeeds_only_without_a_value(void **state)
     assert_data(RUN(GET, "k"), "");
 }
 
-static void a_create_with_an_unknown_outcome_gives_the_tag_of_its_write(void **state)
+static void a_create_with_an_unknown_outcome_gives_the_tag_of_its_write(void **)
 {
-    (void)state;
     struct areg_tag tag;
     set_faults(LOCAL_DROPS_PUTS);
     const enum areg_error error =
@@ -92,9 +88,8 @@ static void *create_as_rival(void *arg)
     return NULL;
 }
 
-static void one_of_several_rivals_creates_a_register(void **state)
+static void one_of_several_rivals_creates_a_register(void **)
 {
-    (void)state;
     enum { RIVAL_COUNT = 4 };
     struct rival rivals[RIVAL_COUNT];
     for (unsigned round = 0; round < 10; round++) {
@@ -118,9 +113,8 @@ static void one_of_several_rivals_creates_a_register(void **state)
     }
 }
 
-static void an_update_pauses_for_each_try(void **state)
+static void an_update_pauses_for_each_try(void **)
 {
-    (void)state;
     struct areg_call *call = BEGIN(UPDATE, "k");
     assert_ok(await(call));
     assert_null(call->data);
@@ -156,9 +150,8 @@ static void assert_batches(struct areg_call *call, const char *expected)
     assert_string_equal(text, expected);
 }
 
-static void a_listing_pauses_after_each_batch(void **state)
+static void a_listing_pauses_after_each_batch(void **)
 {
-    (void)state;
     reopen(2);
     const char *const keys[] = {"c", "b/2", "a", "b/1", "d", "gone"};
     for (unsigned i = 0; i < 6; i++)
@@ -172,9 +165,8 @@ static void a_listing_pauses_after_each_batch(void **state)
     assert_batches(RUN(LIST, "a"), "a ");
 }
 
-static void a_log_is_appended_to_read_in_batches_and_trimmed(void **state)
+static void a_log_is_appended_to_read_in_batches_and_trimmed(void **)
 {
-    (void)state;
     const uint64_t tag = 7;
     const uint64_t last = RUN(LOG_APPEND, "l", .records = three, .record_count = 3)->position;
     const struct areg_record tagged = {.tags = &tag, .tag_count = 1, .data = "t", .data_bytes = 1};
@@ -196,9 +188,8 @@ static bool take_one(const struct areg_record *record, void *arg)
     return false;
 }
 
-static void a_follower_never_skips_silently(void **state)
+static void a_follower_never_skips_silently(void **)
 {
-    (void)state;
     char found = 0;
     struct areg_log_cursor cursor = {0};
     const uint64_t last = RUN(LOG_APPEND, "l", .records = three, .record_count = 3)->position;
@@ -231,9 +222,8 @@ static void assert_refused(const struct areg_call_request *request, enum areg_er
     assert_non_null(strstr(areg_detail(client), words));
 }
 
-static void invalid_requests_are_refused_at_once(void **state)
+static void invalid_requests_are_refused_at_once(void **)
 {
-    (void)state;
     assert_refused(&REQUEST(GET, ""), AREG_EINVAL, "a key must have");
     assert_refused(&REQUEST(PUT, "k", .data_bytes = 1), AREG_EINVAL, "missing");
     assert_refused(&REQUEST(PUT, "k", .data = "", .data_bytes = AREG_VALUE_BYTES_MAX + 1), AREG_ETOOBIG, "16 MiB");
@@ -246,9 +236,8 @@ static void invalid_requests_are_refused_at_once(void **state)
     assert_false(areg_call_next(NULL, AREG_FOREVER, &call));
 }
 
-static void structs_of_a_later_release_work_unless_they_use_it(void **state)
+static void structs_of_a_later_release_work_unless_they_use_it(void **)
 {
-    (void)state;
     struct {
         struct areg_call_request known;
         uint64_t added;
@@ -274,9 +263,8 @@ static void structs_of_a_later_release_work_unless_they_use_it(void **state)
                      AREG_EINVAL);
 }
 
-static void a_request_is_copied_with_all_that_it_points_to(void **state)
+static void a_request_is_copied_with_all_that_it_points_to(void **)
 {
-    (void)state;
     char text[] = "k";
     uint64_t tag = 7;
     uint64_t after = 0;
@@ -298,9 +286,8 @@ static void a_request_is_copied_with_all_that_it_points_to(void **state)
 
 /* ---------------------------------------------------------------- waiting */
 
-static void only_calls_that_ask_for_it_are_reported_and_once(void **state)
+static void only_calls_that_ask_for_it_are_reported_and_once(void **)
 {
-    (void)state;
     struct areg_call *next;
     struct areg_call *silent = BEGIN(PUT, "k");
     areg_call_free(BEGIN(PUT, "k", .flags = AREG_CALL_REPORT));
@@ -313,9 +300,8 @@ static void only_calls_that_ask_for_it_are_reported_and_once(void **state)
     assert_ok(finish(silent));
 }
 
-static void the_descriptor_stays_readable_until_a_new_call_is_sent(void **state)
+static void the_descriptor_stays_readable_until_a_new_call_is_sent(void **)
 {
-    (void)state;
     struct areg_call *next;
     RUN(PUT, "k");
     while (areg_call_next(client, AREG_NO_WAIT, &next) || is_readable(20))
@@ -328,9 +314,8 @@ static void the_descriptor_stays_readable_until_a_new_call_is_sent(void **state)
     assert_ok(finish(call));
 }
 
-static void a_call_that_sleeps_lets_the_event_loop_sleep(void **state)
+static void a_call_that_sleeps_lets_the_event_loop_sleep(void **)
 {
-    (void)state;
     struct areg_call *next;
     const uint64_t token = RUN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER)->token;
     struct areg_call *keep = BEGIN(LOCK_KEEP, "l", .token = token, .lease_ms = 600000, .left_ms = 600000);
@@ -341,9 +326,8 @@ static void a_call_that_sleeps_lets_the_event_loop_sleep(void **state)
     assert_int_equal(cancel(keep), AREG_ECANCELED);
 }
 
-static void an_interrupt_ends_the_wait_but_not_the_call(void **state)
+static void an_interrupt_ends_the_wait_but_not_the_call(void **)
 {
-    (void)state;
     struct areg_call *next;
     struct areg_call *call = BEGIN(QUEUE_TAKE, "q", .wait_ms = AREG_FOREVER, .flags = AREG_CALL_REPORT);
     areg_interrupt(client);
@@ -355,9 +339,8 @@ static void an_interrupt_ends_the_wait_but_not_the_call(void **state)
     assert_ok(finish(call));
 }
 
-static void a_running_call_is_refused_by_another_handle(void **state)
+static void a_running_call_is_refused_by_another_handle(void **)
 {
-    (void)state;
     struct areg_client *other;
     assert_ok(areg_clone(&other, client));
     struct areg_call *call = BEGIN(PUT, "k");
@@ -375,9 +358,8 @@ static void begin_in_callback(const struct areg_result *result, void *arg)
     assert_int_equal(areg_call_wait(client, *call, AREG_FOREVER), AREG_EINVAL);
 }
 
-static void a_callback_may_begin_a_call_but_not_wait_for_it(void **state)
+static void a_callback_may_begin_a_call_but_not_wait_for_it(void **)
 {
-    (void)state;
     struct areg_call *call = NULL;
     const struct areg_request put = {
         .op = AREG_PUT, .key = "k", .key_bytes = 1, .done = begin_in_callback, .arg = (void *)&call};
@@ -396,18 +378,16 @@ static enum areg_change use_the_handle(const void *data, size_t data_bytes, stru
     return AREG_LEAVE;
 }
 
-static void the_callback_of_an_update_does_not_wait_for_that_update(void **state)
+static void the_callback_of_an_update_does_not_wait_for_that_update(void **)
 {
-    (void)state;
     assert_ok(areg_update(client, "n", 1, NULL, use_the_handle, NULL, NULL));
     assert_text(client, "n", "1");
 }
 
 /* ---------------------------------------------------------------- the end of a call */
 
-static void a_call_can_be_canceled_in_each_state(void **state)
+static void a_call_can_be_canceled_in_each_state(void **)
 {
-    (void)state;
     set_faults(LOCAL_SILENT);
     reopen(1);
     struct areg_call *mapless = BEGIN(LIST, "");
@@ -441,9 +421,8 @@ static void a_call_can_be_canceled_in_each_state(void **state)
     assert_ok(areg_call_cancel(client, NULL));
 }
 
-static void closing_ends_all_calls_and_keeps_their_results(void **state)
+static void closing_ends_all_calls_and_keeps_their_results(void **)
 {
-    (void)state;
     reopen(8);
     RUN(PUT, "k", DATA("kept"));
     struct areg_call *ended = BEGIN(GET, "k");
@@ -479,9 +458,8 @@ static void *free_calls(void *arg)
     return NULL;
 }
 
-static void calls_go_on_when_another_thread_frees_them(void **state)
+static void calls_go_on_when_another_thread_frees_them(void **)
 {
-    (void)state;
     for (unsigned closes = 0; closes < 2; closes++) {
         struct areg_call *calls[FREED_COUNT];
         pthread_t thread;
@@ -496,9 +474,8 @@ static void calls_go_on_when_another_thread_frees_them(void **state)
     }
 }
 
-static void a_paused_update_that_is_freed_holds_up_no_other_call(void **state)
+static void a_paused_update_that_is_freed_holds_up_no_other_call(void **)
 {
-    (void)state;
     struct areg_call *update = BEGIN(UPDATE, "n", .timeout_ms = AREG_FOREVER);
     assert_ok(await(update));
     struct areg_call *increment = BEGIN(INCREMENT, "n", .delta = 1);
@@ -523,9 +500,8 @@ static bool child_is_refused(struct areg_call *running, struct areg_call *paused
     return is_refused && has_ended;
 }
 
-static void a_forked_child_leaves_the_calls_to_its_parent(void **state)
+static void a_forked_child_leaves_the_calls_to_its_parent(void **)
 {
-    (void)state;
     struct areg_call *paused = RUN(UPDATE, "k");
     struct areg_call *running = BEGIN(INCREMENT, "n", .delta = 1);
     int status;

@@ -21,9 +21,8 @@ static void replace_by_clone(void)
     areg_close(model);
 }
 
-static void a_clone_works_when_the_seed_and_the_model_are_gone(void **state)
+static void a_clone_works_when_the_seed_and_the_model_are_gone(void **)
 {
-    (void)state;
     open_on_first_host(NULL);
     replace_by_clone(); /* before it has the cluster file */
     put_text(client, "k", "v");
@@ -33,9 +32,8 @@ static void a_clone_works_when_the_seed_and_the_model_are_gone(void **state)
     assert_int_equal(RUN(LIST, "")->count, 1);
 }
 
-static void a_clone_has_the_options_of_its_model(void **state)
+static void a_clone_has_the_options_of_its_model(void **)
 {
-    (void)state;
     struct areg_call *refused;
     areg_close(client);
     assert_ok(areg_open(&client, local_hosts_seeds(hosts), &(struct areg_options){.timeout_ms = 1, .inflight_max = 1}));
@@ -47,9 +45,8 @@ static void a_clone_has_the_options_of_its_model(void **state)
     assert_int_equal(finish(call), AREG_EUNAVAIL);
 }
 
-static void a_clone_has_the_keys_of_its_model_when_their_files_are_gone(void **state)
+static void a_clone_has_the_keys_of_its_model_when_their_files_are_gone(void **)
 {
-    (void)state;
     struct areg_client *without_ring;
     uint64_t stored_bytes;
     hosts = local_hosts_start_sealed("rs:3,1", "secret");

@@ -35,9 +35,8 @@ static void assert_sum(struct areg_call *call, int64_t sum)
     areg_call_free(call);
 }
 
-static void calls_that_wait_for_one_key_are_one_write(void **state)
+static void calls_that_wait_for_one_key_are_one_write(void **)
 {
-    (void)state;
     enum { MANY = 200 };
     static const struct areg_record record = {.data = "r", .data_bytes = 1};
     struct areg_call *many[MANY][3];
@@ -63,9 +62,8 @@ static void calls_that_wait_for_one_key_are_one_write(void **state)
     assert_true(RUN(QUEUE_PUSH, "q")->id > id);
 }
 
-static void no_call_passes_one_that_needs_its_own_turn(void **state)
+static void no_call_passes_one_that_needs_its_own_turn(void **)
 {
-    (void)state;
     struct areg_call *first = BEGIN(INCREMENT, "n", .delta = 1);
     struct areg_call *too_large = BEGIN(INCREMENT, "n", .delta = INT64_MAX);
     struct areg_call *last = BEGIN(INCREMENT, "n", .delta = -5);
@@ -74,18 +72,16 @@ static void no_call_passes_one_that_needs_its_own_turn(void **state)
     assert_sum(last, -4);
 }
 
-static void a_call_that_has_waited_has_its_whole_timeout_for_the_write(void **state)
+static void a_call_that_has_waited_has_its_whole_timeout_for_the_write(void **)
 {
-    (void)state;
     begin_increments((uint32_t[]){0, PATIENCE_MS, 0, 0});
     assert_true(handle_call_of(calls[1])->machine.step.until_ns >= begun_ns + PATIENCE_MS * (uint64_t)MS);
     for (unsigned i = 0; i < CALL_COUNT; i++)
         areg_call_free(calls[i]);
 }
 
-static void the_write_outlasts_calls_that_are_canceled_or_dropped(void **state)
+static void the_write_outlasts_calls_that_are_canceled_or_dropped(void **)
 {
-    (void)state;
     begin_increments(NULL);
     for (unsigned i = 0; i <= 2; i += 2) {
         assert_ok(areg_call_cancel(client, calls[i]));
@@ -99,9 +95,8 @@ static void the_write_outlasts_calls_that_are_canceled_or_dropped(void **state)
     assert_sum(later, 5);
 }
 
-static void the_write_outlasts_calls_whose_timeouts_end(void **state)
+static void the_write_outlasts_calls_whose_timeouts_end(void **)
 {
-    (void)state;
     begin_increments((uint32_t[]){1000, 1100, 0, 1050});
     for (unsigned i = 0; i < CALL_COUNT; i++)
         if (i != 2)
@@ -110,9 +105,8 @@ static void the_write_outlasts_calls_whose_timeouts_end(void **state)
     assert_sum(calls[2], 3);
 }
 
-static void a_renewal_waits_only_for_the_write_that_is_under_way(void **state)
+static void a_renewal_waits_only_for_the_write_that_is_under_way(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q");
     const uint64_t token = RUN(QUEUE_TAKE, "q")->token;
     struct areg_call *gate = BEGIN(UPDATE, "q");
@@ -138,9 +132,8 @@ static void a_renewal_waits_only_for_the_write_that_is_under_way(void **state)
     areg_call_free(last);
 }
 
-static void closing_the_handle_ends_all_calls_of_a_write(void **state)
+static void closing_the_handle_ends_all_calls_of_a_write(void **)
 {
-    (void)state;
     begin_increments(NULL);
     reopen(0);
     for (unsigned i = 0; i < CALL_COUNT; i++) {

@@ -20,16 +20,14 @@ static const struct areg_lease_options forever = {.lease_ms = AREG_FOREVER, .wai
 static const struct areg_lease_options brief = {.lease_ms = 1};
 static const struct areg_record record = {.data = "r", .data_bytes = 1};
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     hosts = local_hosts_start_decided("rs:5,3", 2);
     return areg_open(&client, local_hosts_seeds(hosts), NULL);
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     areg_close(client);
     local_hosts_stop(hosts);
     return 0;
@@ -65,9 +63,8 @@ static bool note_position(const struct areg_record *found, void *arg)
     return false;
 }
 
-static void an_update_writes_deletes_or_leaves(void **state)
+static void an_update_writes_deletes_or_leaves(void **)
 {
-    (void)state;
     struct plan plans[] = {{.change = AREG_WRITE, .text = ""},
                            {.change = AREG_DELETE},
                            {.change = AREG_WRITE, .text = "a"},
@@ -81,9 +78,8 @@ static void an_update_writes_deletes_or_leaves(void **state)
     assert_text(client, "k", "a");
 }
 
-static void an_update_repeats_after_conflicts_until_its_deadline(void **state)
+static void an_update_repeats_after_conflicts_until_its_deadline(void **)
 {
-    (void)state;
     struct plan plan = {.change = AREG_WRITE, .text = "mine", .conflict_count = 3};
     assert_ok(update(&plan, 0));
     assert_int_equal(plan.run_count, 4);
@@ -92,9 +88,8 @@ static void an_update_repeats_after_conflicts_until_its_deadline(void **state)
     assert_int_equal(update(&plan, 50), AREG_EUNAVAIL);
 }
 
-static void an_update_does_not_repeat_after_an_unknown_outcome(void **state)
+static void an_update_does_not_repeat_after_an_unknown_outcome(void **)
 {
-    (void)state;
     struct plan plan = {.change = AREG_WRITE, .text = "mine"};
     put_text(client, "k", "old");
     for (unsigned i = 0; i < 2; i++)
@@ -105,9 +100,8 @@ static void an_update_does_not_repeat_after_an_unknown_outcome(void **state)
         local_hosts_set_faults(hosts, i, 0);
 }
 
-static void a_counter_refuses_to_overflow(void **state)
+static void a_counter_refuses_to_overflow(void **)
 {
-    (void)state;
     int64_t sum;
     assert_ok(areg_increment(client, "k", 1, 0, NULL, &sum));
     assert_int_equal(areg_stat(client, "k", 1, NULL, NULL, NULL), AREG_ENOTFOUND);
@@ -118,17 +112,15 @@ static void a_counter_refuses_to_overflow(void **state)
     assert_text(client, "k", "-1");
 }
 
-static void a_wrong_clock_at_most_doubles_a_lease(void **state)
+static void a_wrong_clock_at_most_doubles_a_lease(void **)
 {
-    (void)state;
     const struct lease lease = lease_begin(1, 1000, 100);
     for (uint64_t now_ms = 0; now_ms < 2000; now_ms++)
         assert_int_equal(lease_is_running(&lease, now_ms), now_ms > 900 && now_ms < 1100);
 }
 
-static void tokens_rise_and_old_ones_are_refused(void **state)
+static void tokens_rise_and_old_ones_are_refused(void **)
 {
-    (void)state;
     uint64_t first, second, third;
     assert_ok(areg_lock_acquire(client, "k", 1, &forever, &first));
     assert_int_equal(areg_lock_acquire(client, "k", 1, &(struct areg_lease_options){.wait_ms = 10}, NULL), AREG_EBUSY);
@@ -143,9 +135,8 @@ static void tokens_rise_and_old_ones_are_refused(void **state)
     assert_true(0 < first && first < second && second < third);
 }
 
-static void a_read_raises_the_fence_and_keeps_the_value(void **state)
+static void a_read_raises_the_fence_and_keeps_the_value(void **)
 {
-    (void)state;
     struct areg_value *value;
     assert_int_equal(areg_fenced_get(client, "k", 1, 2, NULL, &value), AREG_ENOTFOUND);
     assert_int_equal(areg_fenced_put(client, "k", 1, 1, "a", 1, NULL), AREG_ESTALE);
@@ -171,9 +162,8 @@ static uint64_t take(uint64_t id, uint32_t attempt)
     return job.token;
 }
 
-static void only_the_last_worker_of_a_job_can_finish_it(void **state)
+static void only_the_last_worker_of_a_job_can_finish_it(void **)
 {
-    (void)state;
     uint64_t first, second, waiting_count, taken_count;
     assert_ok(areg_queue_push(client, "k", 1, NULL, 0, NULL, &first));
     assert_ok(areg_queue_push(client, "k", 1, "b", 1, NULL, &second));
@@ -190,9 +180,8 @@ static void only_the_last_worker_of_a_job_can_finish_it(void **state)
     assert_true(waiting_count == 0 && taken_count == 1);
 }
 
-static void a_full_queue_refuses_jobs_and_can_be_emptied(void **state)
+static void a_full_queue_refuses_jobs_and_can_be_emptied(void **)
 {
-    (void)state;
     static const char bytes[AREG_JOB_BYTES_MAX + 1];
     uint64_t ids[16];
     assert_int_equal(areg_queue_push(client, "k", 1, bytes, sizeof bytes, NULL, NULL), AREG_ETOOBIG);
@@ -214,9 +203,8 @@ static uint64_t count_partitions(void)
     return partition_count;
 }
 
-static void a_request_without_its_size_ends_before_the_partitions(void **state)
+static void a_request_without_its_size_ends_before_the_partitions(void **)
 {
-    (void)state;
     struct areg_call_request push = {.kind = AREG_CALL_QUEUE_PUSH, .key = "k", .key_bytes = 1, .partition_count = 4};
     for (uint64_t expected = 0; expected <= 4; expected += 4, push.struct_bytes = sizeof push) {
         struct areg_call *call;
@@ -228,9 +216,8 @@ static void a_request_without_its_size_ends_before_the_partitions(void **state)
     }
 }
 
-static void a_push_refuses_options_that_it_cannot_follow(void **state)
+static void a_push_refuses_options_that_it_cannot_follow(void **)
 {
-    (void)state;
     const struct areg_push_options bad[] = {{.flags = 2}, {.partition_count = 6}, {.order_key_bytes = 1}};
     const struct {
         struct areg_push_options known;
@@ -251,9 +238,8 @@ static void append_elsewhere(const struct areg_result *result, void *other)
     assert_ok(areg_log_append(other, "k", 1, &record, 1, NULL, NULL));
 }
 
-static void a_reader_waits_for_the_next_record(void **state)
+static void a_reader_waits_for_the_next_record(void **)
 {
-    (void)state;
     struct areg_client *other;
     struct areg_read_options options = {.wait_ms = 10};
     uint64_t found = 0, from;
@@ -269,9 +255,8 @@ static void a_reader_waits_for_the_next_record(void **state)
     areg_close(other);
 }
 
-static void invalid_appends_are_refused(void **state)
+static void invalid_appends_are_refused(void **)
 {
-    (void)state;
     static const uint64_t tags[] = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0};
     static const char name[AREG_LOG_NAME_BYTES_MAX + 1] = "k";
     const struct areg_record bad[] = {
@@ -309,9 +294,8 @@ static void assert_all_refused(const char *detail)
     assert_refused(areg_log_trim(client, "k", 1, 1, NULL), detail);
 }
 
-static void foreign_content_is_refused_and_kept(void **state)
+static void foreign_content_is_refused_and_kept(void **)
 {
-    (void)state;
     static const char *const texts[] = {"", "007", "9223372036854775808", "areglog\1", "areglck\2abcdefghabcdefghabcd"};
     for (unsigned i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         put_text(client, "k", texts[i]);
@@ -331,9 +315,8 @@ static void a_plain_pool_is_refused_with_the_command_that_changes_it(void **stat
     assert_int_equal(areg_stat(client, "k", 1, NULL, NULL, NULL), AREG_ENOTFOUND);
 }
 
-static void the_stored_forms_of_version_1_are_read(void **state)
+static void the_stored_forms_of_version_1_are_read(void **)
 {
-    (void)state;
     static const char lock[] = "areglck\1\7\0\0\0\0\0\0\0BEGIN-MS\377\377\377\377";
     static const char fenced[] = "aregfnc\1\7\0\0\0\0\0\0\0\1v";
     static const char queue[] =

@@ -34,18 +34,16 @@ static void reopen(const char *ring)
     client = open_with("ring");
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     hosts = local_hosts_start_decided("rs:5,3", 2);
     keyless = open_with("");
     reopen(ONE);
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     areg_close(client);
     client = NULL;
     areg_close(keyless);
@@ -75,9 +73,8 @@ static void assert_refused(const char *key, enum areg_error error, const char *w
     assert_contains(areg_detail(client), words);
 }
 
-static void values_of_every_size_up_to_the_limit_come_back(void **state)
+static void values_of_every_size_up_to_the_limit_come_back(void **)
 {
-    (void)state;
     char *data = malloc(PLAIN_BYTES_MAX + 1);
     for (size_t i = 0; i <= PLAIN_BYTES_MAX; i++)
         data[i] = (char)(i % 251);
@@ -102,9 +99,8 @@ static void values_of_every_size_up_to_the_limit_come_back(void **state)
     free(data);
 }
 
-static void equal_values_are_stored_differently(void **state)
+static void equal_values_are_stored_differently(void **)
 {
-    (void)state;
     put_text(client, "k", "the same sixteen");
     struct areg_value *first = stored("k");
     put_text(client, "k", "the same sixteen");
@@ -115,9 +111,8 @@ static void equal_values_are_stored_differently(void **state)
     areg_value_free(second);
 }
 
-static void a_value_that_does_not_open_is_never_returned(void **state)
+static void a_value_that_does_not_open_is_never_returned(void **)
 {
-    (void)state;
     put_text(keyless, "plain", "forged");
     assert_refused("plain", AREG_EACCES, "not encrypted");
     put_text(keyless, "plain", "");
@@ -137,9 +132,8 @@ static void a_value_that_does_not_open_is_never_returned(void **state)
     assert_refused("absent", AREG_ENOTFOUND, "");
 }
 
-static void submitted_operations_are_covered_however_they_end(void **state)
+static void submitted_operations_are_covered_however_they_end(void **)
 {
-    (void)state;
     struct seen seen = {0};
     char key[] = "k";
     put_text(client, key, "secret");
@@ -161,9 +155,8 @@ static void submitted_operations_are_covered_however_they_end(void **state)
     assert_int_equal(seen.error_count[AREG_ECANCELED], 1);
 }
 
-static void plain_values_are_migrated_in_steps(void **state)
+static void plain_values_are_migrated_in_steps(void **)
 {
-    (void)state;
     put_text(client, "new", "encrypted");
     struct areg_value *lookalike = stored("new");
     reopen(ONE "plain = \"write\";");
@@ -193,9 +186,8 @@ static bool is_sealed_with_two(void)
     return error == AREG_OK;
 }
 
-static void a_running_handle_follows_its_file(void **state)
+static void a_running_handle_follows_its_file(void **)
 {
-    (void)state;
     write_file("two", TWO);
     assert_false(is_sealed_with_two());
     write_file("ring", ONE TWO);
@@ -216,9 +208,8 @@ static void a_running_handle_follows_its_file(void **state)
     assert_text(client, "k", "newest");
 }
 
-static void a_handle_does_not_open_without_its_keys(void **state)
+static void a_handle_does_not_open_without_its_keys(void **)
 {
-    (void)state;
     char detail[256];
     const struct areg_options options = {.detail = detail, .detail_bytes = sizeof detail};
     struct areg_client *refused;

@@ -40,26 +40,23 @@ static bool opens(const struct envelope_context *with, size_t bytes, size_t firs
 }
 
 /* Stored values outlive releases. These bytes were computed with Python's hashlib and cryptography. */
-static void the_stored_form_is_that_of_version_1(void **state)
+static void the_stored_form_is_that_of_version_1(void **)
 {
-    (void)state;
     char text[2 * sizeof stored + 1];
     assert_string_equal(sodium_bin2hex(text, sizeof text, stored, sizeof stored),
                         "61726567656e63013956a1d97477656e7479206279746573206f662073616c74"
                         "a1f8e822ab710b1778b6fcfd01d383b5456ca5666a");
 }
 
-static void a_value_opens_from_any_pieces(void **state)
+static void a_value_opens_from_any_pieces(void **)
 {
-    (void)state;
     for (size_t first = 0; first <= sizeof stored; first++)
         for (size_t second = first; second <= sizeof stored; second++)
             assert_true(opens(&context, sizeof stored, first, second));
 }
 
-static void a_changed_shortened_or_moved_value_does_not_open(void **state)
+static void a_changed_shortened_or_moved_value_does_not_open(void **)
 {
-    (void)state;
     for (size_t bit = 0; bit < 8 * sizeof stored; bit++) {
         stored[bit / 8] ^= (uint8_t)(1 << bit % 8);
         assert_false(opens(&context, sizeof stored, 0, 0));

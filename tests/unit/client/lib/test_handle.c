@@ -337,9 +337,8 @@ static void full_hosts_are_said_to_be_full(void **state)
     put_text(setting->client, "k", "w");
 }
 
-static void with_no_host_at_all_operations_end_in_time(void **state)
+static void with_no_host_at_all_operations_end_in_time(void **)
 {
-    (void)state;
     struct areg_client *client;
     const struct areg_options options = {.timeout_ms = 150};
     assert_int_equal(areg_open(&client, "tcp://127.0.0.1:1,tcp://127.0.0.1:2", &options), AREG_OK);
@@ -520,9 +519,8 @@ static void an_uncontended_write_takes_two_rounds_and_a_read_one(void **state)
     assert_int_equal(areg_counter(setting->client, AREG_COUNT_END), 0);
 }
 
-static void opening_says_what_is_wrong(void **state)
+static void opening_says_what_is_wrong(void **)
 {
-    (void)state;
     char detail[100] = "untouched";
     struct areg_client *client;
     const struct areg_options options = {.detail = detail, .detail_bytes = sizeof detail};

@@ -28,9 +28,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 
 /* ---------------------------------------------------------------- clones */
 
-static void a_clone_stays_on_the_hub_of_its_model_unless_it_names_another(void **state)
+static void a_clone_stays_on_the_hub_of_its_model_unless_it_names_another(void **)
 {
-    (void)state;
     struct areg_client *far;
     struct areg_client *beside;
     assert_int_equal(areg_clone_on_hub(&far, client, AREG_HUB_COUNT_MAX), AREG_EINVAL);
@@ -56,9 +55,8 @@ static void *put_and_get(void *handle)
     return is_right ? handle : NULL;
 }
 
-static void a_hub_works_while_another_is_locked(void **state)
+static void a_hub_works_while_another_is_locked(void **)
 {
-    (void)state;
     struct areg_client *other;
     pthread_t thread;
     void *result;
@@ -71,9 +69,8 @@ static void a_hub_works_while_another_is_locked(void **state)
     areg_close(other);
 }
 
-static void a_forked_child_refuses_the_handles_of_all_hubs_and_opens_its_own(void **state)
+static void a_forked_child_refuses_the_handles_of_all_hubs_and_opens_its_own(void **)
 {
-    (void)state;
     struct areg_client *other;
     struct areg_client *own;
     struct areg_client *own_other;
@@ -135,9 +132,8 @@ static void run_transfers(enum client_op_kind kind, unsigned count, uint32_t byt
         assert_true(transfers[i].error == AREG_OK && (kind == CLIENT_PUT || transfers[i].value_bytes == bytes));
 }
 
-static void large_values_take_as_many_hubs_as_are_needed_and_allowed(void **state)
+static void large_values_take_as_many_hubs_as_are_needed_and_allowed(void **)
 {
-    (void)state;
     run_transfers(CLIENT_PUT, 2, VALUE_BYTES);
     assert_ok(areg_hubs_set(client, HUB_COUNT));
     run_transfers(CLIENT_PUT, 2, OFFLOAD_BYTES_MIN - 1);
@@ -153,9 +149,8 @@ static void large_values_take_as_many_hubs_as_are_needed_and_allowed(void **stat
     assert_int_equal(areg_counter(client, AREG_COUNT_READS), 2 * HUB_COUNT);
 }
 
-static void idle_workers_go_on_with_new_handles_and_keep_their_counters(void **state)
+static void idle_workers_go_on_with_new_handles_and_keep_their_counters(void **)
 {
-    (void)state;
     assert_ok(areg_hubs_set(client, HUB_COUNT));
     for (unsigned round = 1; round <= 3; round++, skipped_s += 3) {
         run_transfers(CLIENT_PUT, HUB_COUNT, VALUE_BYTES);
@@ -164,9 +159,8 @@ static void idle_workers_go_on_with_new_handles_and_keep_their_counters(void **s
     }
 }
 
-static void the_count_of_hubs_is_checked_and_changes_only_at_rest(void **state)
+static void the_count_of_hubs_is_checked_and_changes_only_at_rest(void **)
 {
-    (void)state;
     struct access get;
     assert_int_equal(areg_hubs_set(client, 0), AREG_EINVAL);
     assert_int_equal(areg_hubs_set(client, AREG_HUB_COUNT_MAX + 1), AREG_EINVAL);
@@ -183,9 +177,8 @@ static void the_count_of_hubs_is_checked_and_changes_only_at_rest(void **state)
     assert_int_equal(hub_table_count(), 1);
 }
 
-static void an_offloaded_outcome_makes_the_descriptor_readable(void **state)
+static void an_offloaded_outcome_makes_the_descriptor_readable(void **)
 {
-    (void)state;
     struct access get;
     assert_ok(areg_hubs_set(client, 2));
     begin_transfer(&get, CLIENT_GET, 0, VALUE_BYTES);
@@ -196,9 +189,8 @@ static void an_offloaded_outcome_makes_the_descriptor_readable(void **state)
     assert_int_equal(get.error, AREG_ENOTFOUND);
 }
 
-static void a_close_ends_the_offloaded_operations_and_their_hubs(void **state)
+static void a_close_ends_the_offloaded_operations_and_their_hubs(void **)
 {
-    (void)state;
     struct access put;
     assert_ok(areg_hubs_set(client, 2));
     set_faults(LOCAL_DROPS_PUTS);
@@ -210,9 +202,8 @@ static void a_close_ends_the_offloaded_operations_and_their_hubs(void **state)
     assert_int_equal(hub_table_count(), 1);
 }
 
-static void a_forked_child_can_close_a_handle_with_offloaded_operations(void **state)
+static void a_forked_child_can_close_a_handle_with_offloaded_operations(void **)
 {
-    (void)state;
     struct access get;
     int status;
     assert_ok(areg_hubs_set(client, 2));

@@ -35,9 +35,8 @@ static void assert_jobs(const char *expected)
 
 /* ---------------------------------------------------------------- leases */
 
-static void a_lock_is_acquired_renewed_and_released(void **state)
+static void a_lock_is_acquired_renewed_and_released(void **)
 {
-    (void)state;
     const struct areg_call *call = RUN(LOCK_ACQUIRE, "l", .lease_ms = HOUR_MS);
     const uint64_t token = call->token;
     assert_in_range(areg_call_lease_left_ms(call), HOUR_MS / 2, HOUR_MS);
@@ -53,18 +52,16 @@ static void a_lock_is_acquired_renewed_and_released(void **state)
     EXPECT(AREG_ESTALE, LOCK_RENEW, "l", .token = token);
 }
 
-static void the_handle_tells_what_is_left_of_its_last_lease(void **state)
+static void the_handle_tells_what_is_left_of_its_last_lease(void **)
 {
-    (void)state;
     assert_ok(areg_lock_acquire(client, "l", 1, &(struct areg_lease_options){.lease_ms = HOUR_MS}, NULL));
     assert_in_range(areg_lease_left_ms(client), HOUR_MS / 2, HOUR_MS);
     assert_int_equal(areg_lock_acquire(client, "l", 1, NULL, NULL), AREG_EBUSY);
     assert_int_equal(areg_lease_left_ms(client), 0);
 }
 
-static void a_wait_lasts_through_an_outage_until_its_own_limit(void **state)
+static void a_wait_lasts_through_an_outage_until_its_own_limit(void **)
 {
-    (void)state;
     enum { TIMEOUT_MS = 20 };
     const struct areg_record record = {0};
     RUN(QUEUE_PUSH, "q", DATA("a"));
@@ -90,9 +87,8 @@ static void a_wait_lasts_through_an_outage_until_its_own_limit(void **state)
     assert_jobs("at1 ");
 }
 
-static void an_acquire_whose_write_outlasts_the_lease_renews_it(void **state)
+static void an_acquire_whose_write_outlasts_the_lease_renews_it(void **)
 {
-    (void)state;
     enum { LEASE_MS = 200 };
     struct areg_call *call = begin_until_write(REQUEST(LOCK_ACQUIRE, "l", .lease_ms = LEASE_MS));
     assert_runs_for(call, LEASE_MS + 1);
@@ -109,9 +105,8 @@ static void an_acquire_whose_write_outlasts_the_lease_renews_it(void **state)
 
 /* ---------------------------------------------------------------- keeping */
 
-static void a_keep_renews_its_lease_until_the_token_is_refused(void **state)
+static void a_keep_renews_its_lease_until_the_token_is_refused(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", DATA("a"));
     const uint64_t lock = RUN(LOCK_ACQUIRE, "l", .lease_ms = 100)->token;
     const uint64_t job = RUN(QUEUE_TAKE, "q", .lease_ms = 100)->token;
@@ -132,9 +127,8 @@ static void a_keep_renews_its_lease_until_the_token_is_refused(void **state)
     assert_int_equal(areg_call_lease_left_ms(lost), 0);
 }
 
-static void a_keep_renews_again_and_again_and_ends_with_its_lease_in_an_outage(void **state)
+static void a_keep_renews_again_and_again_and_ends_with_its_lease_in_an_outage(void **)
 {
-    (void)state;
     enum { LEASE_MS = 1500 };
     const uint64_t token = RUN(LOCK_ACQUIRE, "l")->token;
     struct areg_call *keep = BEGIN(LOCK_KEEP, "l", .token = token, .lease_ms = LEASE_MS, .left_ms = LEASE_MS);
@@ -150,9 +144,8 @@ static void a_keep_renews_again_and_again_and_ends_with_its_lease_in_an_outage(v
 
 /* ---------------------------------------------------------------- giving back */
 
-static void a_cancel_after_the_end_gives_the_lease_back(void **state)
+static void a_cancel_after_the_end_gives_the_lease_back(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", DATA("a"));
     RUN(QUEUE_PUSH, "q", DATA("b"));
     struct areg_call *calls[] = {BEGIN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER), BEGIN(QUEUE_TAKE, "q")};
@@ -166,9 +159,8 @@ static void a_cancel_after_the_end_gives_the_lease_back(void **state)
     assert_jobs("aw0 bw0 ");
 }
 
-static void a_cancel_during_the_write_gives_the_lease_back(void **state)
+static void a_cancel_during_the_write_gives_the_lease_back(void **)
 {
-    (void)state;
     struct areg_call *call = begin_until_write(REQUEST(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER));
     assert_ok(areg_call_cancel(client, call));
     set_faults(0);
@@ -176,9 +168,8 @@ static void a_cancel_during_the_write_gives_the_lease_back(void **state)
     RUN(LOCK_ACQUIRE, "l");
 }
 
-static void a_cancel_or_a_close_after_any_step_leaves_no_lease(void **state)
+static void a_cancel_or_a_close_after_any_step_leaves_no_lease(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", DATA("a"));
     for (unsigned i = 0; i < 16; i++) {
         struct areg_call *calls[] = {BEGIN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER), BEGIN(QUEUE_TAKE, "q")};
@@ -196,9 +187,8 @@ static void a_cancel_or_a_close_after_any_step_leaves_no_lease(void **state)
 }
 
 /* The last look may have found nothing just before the cancel. That is not the end of the wait. */
-static void a_wait_that_is_canceled_after_any_step_reports_the_cancel(void **state)
+static void a_wait_that_is_canceled_after_any_step_reports_the_cancel(void **)
 {
-    (void)state;
     const struct areg_call_request requests[] = {REQUEST(LOCK_ACQUIRE, "l", .wait_ms = AREG_FOREVER),
                                                  REQUEST(QUEUE_TAKE, "q", .wait_ms = AREG_FOREVER),
                                                  REQUEST(LOG_NEXT, "log", .wait_ms = AREG_FOREVER)};
@@ -211,9 +201,8 @@ static void a_wait_that_is_canceled_after_any_step_reports_the_cancel(void **sta
     }
 }
 
-static void a_release_outlasts_a_cancel_and_a_close(void **state)
+static void a_release_outlasts_a_cancel_and_a_close(void **)
 {
-    (void)state;
     uint64_t token = RUN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER)->token;
     assert_ok(cancel(BEGIN(LOCK_RELEASE, "l", .token = token)));
     token = RUN(LOCK_ACQUIRE, "l", .lease_ms = AREG_FOREVER)->token;
@@ -222,18 +211,16 @@ static void a_release_outlasts_a_cancel_and_a_close(void **state)
     RUN(LOCK_ACQUIRE, "l");
 }
 
-static void a_finish_outlasts_a_cancel(void **state)
+static void a_finish_outlasts_a_cancel(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", .data = "a", .data_bytes = 1);
     const uint64_t token = RUN(QUEUE_TAKE, "q", .lease_ms = HOUR_MS)->token;
     assert_ok(cancel(BEGIN(QUEUE_FINISH, "q", .token = token)));
     assert_jobs("");
 }
 
-static void a_close_in_an_outage_does_not_wait_for_a_write_without_end(void **state)
+static void a_close_in_an_outage_does_not_wait_for_a_write_without_end(void **)
 {
-    (void)state;
     struct areg_call *call = begin_until_write(REQUEST(LOCK_ACQUIRE, "l", .wait_ms = AREG_FOREVER));
     reopen(0);
     assert_int_equal(finish(call), AREG_EMAYBE);
@@ -245,9 +232,8 @@ static void interrupt(const struct areg_result *result, void *arg)
     areg_interrupt(client);
 }
 
-static void an_interrupt_ends_a_blocking_wait_also_in_an_outage(void **state)
+static void an_interrupt_ends_a_blocking_wait_also_in_an_outage(void **)
 {
-    (void)state;
     const struct areg_lease_options forever = {.wait_ms = AREG_FOREVER};
     const struct areg_request alarm = {.op = AREG_PUT, .key = "k", .key_bytes = 1, .timeout_ms = 30, .done = interrupt};
     uint64_t token = 1;
@@ -276,9 +262,8 @@ static uint64_t let_lapse(const char *data)
     return token;
 }
 
-static void a_job_whose_lease_has_ended_goes_behind_the_waiting_ones(void **state)
+static void a_job_whose_lease_has_ended_goes_behind_the_waiting_ones(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", DATA("a"));
     RUN(QUEUE_PUSH, "q", DATA("b"));
     RUN(QUEUE_PUSH, "q", DATA("c"));
@@ -291,9 +276,8 @@ static void a_job_whose_lease_has_ended_goes_behind_the_waiting_ones(void **stat
     assert_jobs("cw0 bw1 ");
 }
 
-static void a_delayed_job_is_taken_only_after_its_delay(void **state)
+static void a_delayed_job_is_taken_only_after_its_delay(void **)
 {
-    (void)state;
     uint64_t id;
     assert_ok(areg_queue_push_after(client, "q", 1, "a", 1, HOUR_MS, NULL, &id));
     assert_in_range(RUN(QUEUE_LIST, "q")->jobs[0].left_ms, HOUR_MS / 2, HOUR_MS);
@@ -316,9 +300,8 @@ static bool note_first(const struct areg_job_status *job, void *arg)
     return false;
 }
 
-static void a_job_with_too_many_attempts_is_set_aside_until_it_is_retried_or_dropped(void **state)
+static void a_job_with_too_many_attempts_is_set_aside_until_it_is_retried_or_dropped(void **)
 {
-    (void)state;
     const uint64_t id = RUN(QUEUE_PUSH, "q", DATA("a"))->id;
     const uint64_t late = let_lapse("a");
     struct areg_job job;
@@ -343,9 +326,8 @@ static void a_job_with_too_many_attempts_is_set_aside_until_it_is_retried_or_dro
 }
 
 /* Release 0.1.0 takes the first job whose lease is not running. */
-static void for_a_former_release_delayed_and_dead_jobs_are_taken_and_lapsed_ones_wait(void **state)
+static void for_a_former_release_delayed_and_dead_jobs_are_taken_and_lapsed_ones_wait(void **)
 {
-    (void)state;
     RUN(QUEUE_PUSH, "q", DATA("a"));
     let_lapse("a");
     EXPECT(AREG_ENOTFOUND, QUEUE_TAKE, "q", .attempt_max = 1);

@@ -21,11 +21,11 @@
 
 /* ---------------------------------------------------------------- allocations of this thread that fail */
 
-static _Thread_local unsigned countdown; /* the allocation after so many fails; 0: none does */
-static _Thread_local bool is_for_good;   /* and all after it */
-static _Thread_local bool has_failed;
-static _Thread_local uint64_t first_failure_ns;
-static _Thread_local bool spares_engine; /* allocations under the hub's lock do not count; tests/fault has those */
+static thread_local unsigned countdown; /* the allocation after so many fails; 0: none does */
+static thread_local bool is_for_good;   /* and all after it */
+static thread_local bool has_failed;
+static thread_local uint64_t first_failure_ns;
+static thread_local bool spares_engine; /* allocations under the hub's lock do not count; tests/fault has those */
 
 static bool fails_now(void)
 {

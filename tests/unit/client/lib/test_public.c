@@ -9,9 +9,8 @@
 
 #include <cmocka.h>
 
-static void every_printed_tag_parses_to_itself(void **state)
+static void every_printed_tag_parses_to_itself(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 10000; i++) {
         const struct areg_tag tag = {random_next(&random) >> random_below(&random, 64),
@@ -24,17 +23,15 @@ static void every_printed_tag_parses_to_itself(void **state)
     }
 }
 
-static void the_largest_tag_fits_its_room(void **state)
+static void the_largest_tag_fits_its_room(void **)
 {
-    (void)state;
     char text[AREG_TAG_TEXT_BYTES];
     assert_string_equal(areg_tag_print((struct areg_tag){UINT64_MAX, UINT64_MAX}, text),
                         "18446744073709551615.ffffffffffffffff");
 }
 
-static void texts_that_no_tag_prints_as_are_refused(void **state)
+static void texts_that_no_tag_prints_as_are_refused(void **)
 {
-    (void)state;
     static const char *const bad[] = {"",
                                       "1",
                                       ".",
@@ -68,9 +65,8 @@ static void texts_that_no_tag_prints_as_are_refused(void **state)
     assert_int_equal(areg_tag_parse("0.0", &tag), AREG_OK);
 }
 
-static void every_error_has_a_name_and_a_sentence(void **state)
+static void every_error_has_a_name_and_a_sentence(void **)
 {
-    (void)state;
     for (int error = AREG_OK; error <= AREG_EMAYBE; error++) {
         assert_non_null(strstr(areg_error_name((enum areg_error)error), "AREG_"));
         assert_true(strlen(areg_strerror((enum areg_error)error)) > 3);
@@ -79,17 +75,15 @@ static void every_error_has_a_name_and_a_sentence(void **state)
     assert_non_null(areg_error_name((enum areg_error) - 1));
 }
 
-static void an_unknown_outcome_is_never_said_to_be_safe_to_repeat(void **state)
+static void an_unknown_outcome_is_never_said_to_be_safe_to_repeat(void **)
 {
-    (void)state;
     assert_false(areg_may_retry(AREG_EMAYBE));
     assert_true(areg_may_retry(AREG_EUNAVAIL));
     assert_true(areg_may_retry(AREG_EBUSY));
 }
 
-static void every_counter_has_a_name_of_its_own(void **state)
+static void every_counter_has_a_name_of_its_own(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < AREG_COUNT_END; i++) {
         assert_non_null(areg_counter_name((enum areg_counter)i));
         for (unsigned j = 0; j < i; j++)
@@ -99,9 +93,8 @@ static void every_counter_has_a_name_of_its_own(void **state)
     assert_null(areg_counter_name((enum areg_counter) - 1));
 }
 
-static void the_version_is_the_header_s(void **state)
+static void the_version_is_the_header_s(void **)
 {
-    (void)state;
     char text[32];
     snprintf(text, sizeof text, "%d.%d.%d", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     assert_string_equal(areg_version(), text);

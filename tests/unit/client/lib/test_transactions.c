@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     hosts = local_hosts_start_transactional("rs:3,1", SHARD_COUNT);
     reopen(0);
     return 0;
@@ -47,9 +46,8 @@ static enum areg_error append(struct areg_txn *txn, void *run_count)
     return error ? error : areg_txn_reply(txn, text, bytes + 1);
 }
 
-static void a_repeated_request_gets_the_first_reply_without_a_run(void **state)
+static void a_repeated_request_gets_the_first_reply_without_a_run(void **)
 {
-    (void)state;
     const struct areg_txn_options options = {.request = "r", .request_bytes = 1, .keep_ms = 600000};
     unsigned run_count = 0;
     for (unsigned i = 0; i < 2; i++) {
@@ -77,9 +75,8 @@ static enum areg_error read_around_a_put(struct areg_txn *txn, void *arg)
     return AREG_EIO;
 }
 
-static void a_conflict_leads_to_another_try_and_a_failed_condition_does_not(void **state)
+static void a_conflict_leads_to_another_try_and_a_failed_condition_does_not(void **)
 {
-    (void)state;
     unsigned run_count = 0;
     assert_int_equal(areg_transact(client, NULL, read_around_a_put, &run_count, NULL), AREG_ESTALE);
     assert_non_null(strstr(areg_detail(client), "has a value"));
@@ -87,9 +84,8 @@ static void a_conflict_leads_to_another_try_and_a_failed_condition_does_not(void
     EXPECT(AREG_ENOTFOUND, GET, "z");
 }
 
-static void a_saved_transaction_commits_once_for_its_request(void **state)
+static void a_saved_transaction_commits_once_for_its_request(void **)
 {
-    (void)state;
     const struct areg_txn_options options = {.request = "r", .request_bytes = 1};
     unsigned run_count = 0;
     struct areg_txn *txn;
@@ -140,9 +136,8 @@ static struct areg_call *begin_commit(unsigned count, const char *text)
     return call;
 }
 
-static void a_commit_passes_the_reads_that_wait_for_it(void **state)
+static void a_commit_passes_the_reads_that_wait_for_it(void **)
 {
-    (void)state;
     /* More than the tickets, but limited: until its first lock, each step of the commit queues behind all reads. */
     enum { READ_COUNT = 8 };
     for (uint32_t inflight_max = 1; inflight_max <= 4; inflight_max *= 2) {
@@ -166,9 +161,8 @@ static void a_commit_passes_the_reads_that_wait_for_it(void **state)
     }
 }
 
-static void a_commit_that_is_canceled_or_closed_at_any_step_frees_its_keys(void **state)
+static void a_commit_that_is_canceled_or_closed_at_any_step_frees_its_keys(void **)
 {
-    (void)state;
     const struct areg_key keys[] = {{.key = "k0", .key_bytes = 2}, {.key = "k2", .key_bytes = 2}};
     char text[16];
     char last[16] = "";
@@ -200,9 +194,8 @@ static void a_commit_that_is_canceled_or_closed_at_any_step_frees_its_keys(void 
     }
 }
 
-static void many_transactions_of_one_handle_all_commit(void **state)
+static void many_transactions_of_one_handle_all_commit(void **)
 {
-    (void)state;
     enum { CALL_COUNT = 60 };
     unsigned run_count = 0;
     for (unsigned i = 0; i < CALL_COUNT; i++)
@@ -221,9 +214,8 @@ static void many_transactions_of_one_handle_all_commit(void **state)
     assert_in_range(run_count, CALL_COUNT, 5 * CALL_COUNT);
 }
 
-static void the_function_of_a_retry_can_wait_for_a_write_of_its_own_key(void **state)
+static void the_function_of_a_retry_can_wait_for_a_write_of_its_own_key(void **)
 {
-    (void)state;
     unsigned run_count = 0;
     struct areg_call *call = BEGIN(TRANSACT, "", .timeout_ms = 10 * PATIENCE_MS);
     for (unsigned attempt = 1; attempt <= 2; attempt++) {
@@ -248,17 +240,15 @@ static enum areg_error write_after_an_interrupt(struct areg_txn *txn, void *arg)
     return AREG_OK;
 }
 
-static void an_interrupt_ends_a_transaction_whose_function_ignores_it(void **state)
+static void an_interrupt_ends_a_transaction_whose_function_ignores_it(void **)
 {
-    (void)state;
     unsigned run_count = 0;
     assert_int_equal(areg_transact(client, NULL, write_after_an_interrupt, &run_count, NULL), AREG_ECANCELED);
     assert_int_equal(run_count, 1);
 }
 
-static void two_pools_and_too_many_bytes_are_refused_without_a_write(void **state)
+static void two_pools_and_too_many_bytes_are_refused_without_a_write(void **)
 {
-    (void)state;
     static const char large[AREG_TXN_BYTES_MAX / 2];
     const struct areg_txn_options elsewhere = {.request = "b/r", .request_bytes = 3};
     unsigned run_count = 0;
@@ -277,9 +267,8 @@ static void two_pools_and_too_many_bytes_are_refused_without_a_write(void **stat
     EXPECT(AREG_ENOTFOUND, GET, "y");
 }
 
-static void a_lock_that_fails_in_one_shard_frees_the_other_keys(void **state)
+static void a_lock_that_fails_in_one_shard_frees_the_other_keys(void **)
 {
-    (void)state;
     char key[16] = "";
     for (unsigned i = 0; !key[0] || local_hosts_shard_of(hosts, key) != 0; i++)
         snprintf(key, sizeof key, "k%u", i);
@@ -296,9 +285,8 @@ static void a_lock_that_fails_in_one_shard_frees_the_other_keys(void **state)
     EXPECT(AREG_ENOTFOUND, GET, "x");
 }
 
-static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **state)
+static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **)
 {
-    (void)state;
     enum { STUCK_COUNT = 12 };
     struct areg_txn *stuck[STUCK_COUNT];
     reopen(2 * SHARD_COUNT);
@@ -320,9 +308,8 @@ static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **stat
     set_faults(0);
 }
 
-static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one(void **state)
+static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one(void **)
 {
-    (void)state;
     const struct areg_key keys[] = {{.key = "x", .key_bytes = 1}, {.key = "y", .key_bytes = 1}};
     struct areg_txn *txn;
     assert_ok(finish(BEGIN(PUT, "x", .data = "12", .data_bytes = 2)));

@@ -24,9 +24,8 @@ static struct areg_value *random_value(struct random_source *random, unsigned pi
     return value_of_pieces(pieces, piece_count);
 }
 
-static void data_is_all_pieces_in_order(void **state)
+static void data_is_all_pieces_in_order(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static uint8_t all[AREG_PIECES_MAX * 100];
     for (unsigned i = 0; i < 2000; i++) {
@@ -52,9 +51,8 @@ static void data_is_all_pieces_in_order(void **state)
     }
 }
 
-static void a_value_in_one_piece_is_never_copied(void **state)
+static void a_value_in_one_piece_is_never_copied(void **)
 {
-    (void)state;
     struct slice piece = slice_copy(slice_borrow("0123456789", 10));
     const uint8_t *at = piece.at;
     struct areg_value *value = value_of_pieces(&piece, 1);
@@ -66,9 +64,8 @@ static void a_value_in_one_piece_is_never_copied(void **state)
     areg_value_free(value);
 }
 
-static void a_value_in_pieces_can_be_written_again(void **state)
+static void a_value_in_pieces_can_be_written_again(void **)
 {
-    (void)state;
     struct slice pieces[3] = {slice_copy(slice_borrow("abc", 3)), slice_copy(slice_borrow("de", 2)), {0}};
     struct areg_value *value = value_of_pieces(pieces, 3);
     struct slice bytes;
@@ -81,9 +78,8 @@ static void a_value_in_pieces_can_be_written_again(void **state)
     slice_unref(&kept);
 }
 
-static void a_created_value_can_be_filled_in_until_it_is_written(void **state)
+static void a_created_value_can_be_filled_in_until_it_is_written(void **)
 {
-    (void)state;
     struct areg_value *value = areg_value_create(5);
     memcpy(areg_value_data_mutable(value), "hello", 5);
     assert_memory_equal(areg_value_data(value), "hello", 5);
@@ -94,9 +90,8 @@ static void a_created_value_can_be_filled_in_until_it_is_written(void **state)
     areg_value_free(value);
 }
 
-static void an_empty_value_has_data_and_no_pieces(void **state)
+static void an_empty_value_has_data_and_no_pieces(void **)
 {
-    (void)state;
     struct areg_value *values[] = {areg_value_create(0), areg_value_wrap(NULL, 0, NULL, NULL),
                                    value_of_pieces(NULL, 0)};
     for (unsigned i = 0; i < sizeof values / sizeof values[0]; i++) {
@@ -119,9 +114,8 @@ static void count_free(void *data, void *arg)
     ++*(unsigned *)arg;
 }
 
-static void wrapped_memory_is_freed_once_after_the_last_reference(void **state)
+static void wrapped_memory_is_freed_once_after_the_last_reference(void **)
 {
-    (void)state;
     static const char memory[] = "borrowed";
     unsigned free_count = 0;
     struct areg_value *value = areg_value_wrap(memory, sizeof memory, count_free, &free_count);
@@ -139,9 +133,8 @@ static void wrapped_memory_is_freed_once_after_the_last_reference(void **state)
     assert_int_equal(free_count, 1);
 }
 
-static void values_above_the_limit_are_refused_and_change_no_hands(void **state)
+static void values_above_the_limit_are_refused_and_change_no_hands(void **)
 {
-    (void)state;
     unsigned free_count = 0;
     char byte;
     assert_null(areg_value_create((size_t)AREG_VALUE_BYTES_MAX + 1));
@@ -164,9 +157,8 @@ static void *gather(void *arg)
     return lent.result;
 }
 
-static void threads_that_gather_at_once_see_the_same_bytes(void **state)
+static void threads_that_gather_at_once_see_the_same_bytes(void **)
 {
-    (void)state;
     enum { THREAD_COUNT = 4 };
     for (unsigned i = 0; i < 200; i++) {
         struct slice pieces[2] = {slice_copy(slice_borrow("first half ", 11)), slice_copy(slice_borrow("second", 6))};

@@ -16,9 +16,8 @@ static void add_and_read(const char *path)
     assert_int_equal(value_keys_read(path, &keys, why), AREG_OK);
 }
 
-static void a_rotation_encrypts_with_a_key_that_the_previous_file_has(void **state)
+static void a_rotation_encrypts_with_a_key_that_the_previous_file_has(void **)
 {
-    (void)state;
     umask(0);
     add_and_read("ring");
     assert_int_equal(keys.plain, PLAIN_REFUSE);
@@ -32,9 +31,8 @@ static void a_rotation_encrypts_with_a_key_that_the_previous_file_has(void **sta
     }
 }
 
-static void a_rotation_keeps_links_settings_and_a_key_without_successor(void **state)
+static void a_rotation_keeps_links_settings_and_a_key_without_successor(void **)
 {
-    (void)state;
     write_file("target", "key = \"" ONE "\"; plain = \"write\";");
     assert_int_equal(symlink("target", "link"), 0);
     add_and_read("link");
@@ -44,9 +42,8 @@ static void a_rotation_keeps_links_settings_and_a_key_without_successor(void **s
     assert_int_equal(keys.plain, PLAIN_WRITE);
 }
 
-static void concurrent_rotations_lose_no_key(void **state)
+static void concurrent_rotations_lose_no_key(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++)
         if (fork() == 0)
             _exit(value_keys_add("shared", why));
@@ -65,9 +62,8 @@ static void write_ring(const char *path, unsigned key_count)
     assert_int_equal(fclose(file), 0);
 }
 
-static void a_full_ring_takes_no_further_key(void **state)
+static void a_full_ring_takes_no_further_key(void **)
 {
-    (void)state;
     write_ring("full", VALUE_KEY_COUNT_MAX - 1);
     add_and_read("full");
     assert_int_equal(keys.count, VALUE_KEY_COUNT_MAX);
@@ -76,9 +72,8 @@ static void a_full_ring_takes_no_further_key(void **state)
     assert_int_equal(value_keys_read("full", &keys, why), AREG_EINVAL);
 }
 
-static void a_bad_file_is_explained_and_not_replaced(void **state)
+static void a_bad_file_is_explained_and_not_replaced(void **)
 {
-    (void)state;
     const char *const cases[][2] = {
         {"", "has no key"},
         {"next = \"" ONE "\";", "has no key"},

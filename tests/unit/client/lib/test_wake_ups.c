@@ -28,10 +28,10 @@ enum { PATIENCE_MS = 30000 };
 static sem_t parked;
 static sem_t released;
 static atomic_bool exits_at_release;
-static _Thread_local bool parks_at_sleep; /* until then, the thread sees no events */
-static _Thread_local bool parks_at_leaving;
-static _Thread_local unsigned sleep_count;
-static _Thread_local struct areg_client *closing;
+static thread_local bool parks_at_sleep; /* until then, the thread sees no events */
+static thread_local bool parks_at_leaving;
+static thread_local unsigned sleep_count;
+static thread_local struct areg_client *closing;
 
 static void park(void)
 {

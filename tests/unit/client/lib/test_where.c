@@ -36,9 +36,8 @@ static enum areg_error parse_text(const char *content, char path[32])
     return parse_content(content, strlen(content), path);
 }
 
-static void seeds_are_separated_by_commas(void **state)
+static void seeds_are_separated_by_commas(void **)
 {
-    (void)state;
     assert_int_equal(where_parse("tcp://h1:7600, tcp://h2:7600 ,tcp://[::1]:1", &where, why), AREG_OK);
     assert_int_equal(where.seed_count, 3);
     assert_string_equal(where.seeds[0], "tcp://h1:7600");
@@ -47,16 +46,14 @@ static void seeds_are_separated_by_commas(void **state)
     assert_int_equal(where.timeout_ms, 0);
 }
 
-static void a_seed_said_twice_counts_once(void **state)
+static void a_seed_said_twice_counts_once(void **)
 {
-    (void)state;
     assert_int_equal(where_parse("tcp://h1:1,tcp://h1:1", &where, why), AREG_OK);
     assert_int_equal(where.seed_count, 1);
 }
 
-static void new_addresses_come_from_the_setting_and_from_seeds_with_ids(void **state)
+static void new_addresses_come_from_the_setting_and_from_seeds_with_ids(void **)
 {
-    (void)state;
     char path[32];
     assert_int_equal(parse_text("seeds = [ \"s1@tcp://h1:1\" ]; moved = [ \"s2@tcp://h2:1\" ];", path), AREG_OK);
     assert_int_equal(where.seed_count, 1);
@@ -79,9 +76,8 @@ static void new_addresses_come_from_the_setting_and_from_seeds_with_ids(void **s
     }
 }
 
-static void bad_seeds_are_named(void **state)
+static void bad_seeds_are_named(void **)
 {
-    (void)state;
     static const char *const bad[] = {
         "udp://h1:1",        "tcp://h1", "tcp://h1:0",
         "tcp://h1:65536",    "tcp://:1", "tcp://h1:1,,tcp://h2:1",
@@ -98,9 +94,8 @@ static void bad_seeds_are_named(void **state)
     assert_int_equal(where_parse(NULL, &where, why), AREG_EINVAL);
 }
 
-static void overlong_seeds_and_lists_are_refused(void **state)
+static void overlong_seeds_and_lists_are_refused(void **)
 {
-    (void)state;
     static char text[400 * 20];
     memset(text, 'h', 1000);
     memcpy(text, "tcp://", 6);
@@ -113,9 +108,8 @@ static void overlong_seeds_and_lists_are_refused(void **state)
     assert_non_null(strstr(why, "more than 256"));
 }
 
-static void a_settings_file_gives_seeds_and_timeout(void **state)
+static void a_settings_file_gives_seeds_and_timeout(void **)
 {
-    (void)state;
     char path[32];
     assert_int_equal(
         parse_text("# where the cluster is\nseeds = [ \"tcp://h1:1\", \"tcp://h2:2\" ];\ntimeout = \"5 s\";\n", path),
@@ -125,9 +119,8 @@ static void a_settings_file_gives_seeds_and_timeout(void **state)
     assert_int_equal(where.timeout_ms, 5000);
 }
 
-static void mistakes_in_a_file_are_told_with_file_and_line(void **state)
+static void mistakes_in_a_file_are_told_with_file_and_line(void **)
 {
-    (void)state;
     static const struct {
         const char *content;
         const char *expected; /* after the path */
@@ -156,9 +149,8 @@ static void mistakes_in_a_file_are_told_with_file_and_line(void **state)
     }
 }
 
-static void a_file_that_can_not_be_read_ends_nothing(void **state)
+static void a_file_that_can_not_be_read_ends_nothing(void **)
 {
-    (void)state;
     assert_int_equal(where_parse("/nonexistent/client.conf", &where, why), AREG_EINVAL);
     assert_non_null(strstr(why, "/nonexistent/client.conf: No such file"));
     assert_int_equal(where_parse("/tmp", &where, why), AREG_EINVAL);
@@ -169,9 +161,8 @@ static void a_file_that_can_not_be_read_ends_nothing(void **state)
     assert_int_equal(parse_content("seeds\0=", 7, path), AREG_EINVAL);
 }
 
-static void a_file_may_include_another_that_can_be_read(void **state)
+static void a_file_may_include_another_that_can_be_read(void **)
 {
-    (void)state;
     static const char seeds[] = "seeds = [ \"tcp://h1:7600\" ];\n";
     char other[] = "/tmp/areg-where.XXXXXX";
     char text[100];
@@ -191,9 +182,8 @@ static void a_file_may_include_another_that_can_be_read(void **state)
     unlink(other);
 }
 
-static void without_a_descriptor_the_file_is_not_to_blame(void **state)
+static void without_a_descriptor_the_file_is_not_to_blame(void **)
 {
-    (void)state;
     enum { FILE_COUNT = 3 }; /* each includes the one before it; one is open at a time */
     char paths[FILE_COUNT][32];
     char text[128] = "seeds = [ \"tcp://h1:7600\" ];\n";
@@ -216,9 +206,8 @@ static void without_a_descriptor_the_file_is_not_to_blame(void **state)
         unlink(paths[i]);
 }
 
-static void random_bytes_never_parse_to_nonsense(void **state)
+static void random_bytes_never_parse_to_nonsense(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 300; i++) {
         static const char alphabet[] = "seed=[]{}();\",:/tcp1 \n#\\@";
@@ -234,9 +223,8 @@ static void random_bytes_never_parse_to_nonsense(void **state)
 
 #define KEY "00112233445566778899aabbccddeeff00112233445566778899AABBCCDDEEFF"
 
-static void a_seed_may_carry_its_hosts_key(void **state)
+static void a_seed_may_carry_its_hosts_key(void **)
 {
-    (void)state;
     assert_int_equal(where_parse("tcp://h1:1,tcp://h2:1/" KEY ",tcp://h1:1/" KEY, &where, why), AREG_OK);
     assert_int_equal(where.seed_count, 2);
     assert_string_equal(where.seeds[1], "tcp://h2:1");
@@ -250,9 +238,8 @@ static void a_seed_may_carry_its_hosts_key(void **state)
     assert_non_null(strstr(why, "64 hexadecimal digits"));
 }
 
-static void key_files_are_found_beside_the_settings_file(void **state)
+static void key_files_are_found_beside_the_settings_file(void **)
 {
-    (void)state;
     char path[32];
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security: { secret = \"a\"; values = \"/b\"; };", path),
                      AREG_OK);
@@ -264,9 +251,8 @@ static void key_files_are_found_beside_the_settings_file(void **state)
     assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; security = \"a\";", path), AREG_EINVAL);
 }
 
-static void a_file_may_be_saved_by_any_editor(void **state)
+static void a_file_may_be_saved_by_any_editor(void **)
 {
-    (void)state;
     static const char *const contents[] = {
         "\xef\xbb\xbfseeds = [ \"tcp://h:1\" ];\r\nsecurity: { secret = \"/a,]\"; };\r\n",
         "seeds = [\n \"tcp://h:1\", # \xc3\xa9\n /* , */ ];\nsecurity: { secret = \"/a,]\", };",
@@ -281,9 +267,8 @@ static void a_file_may_be_saved_by_any_editor(void **state)
     }
 }
 
-static void what_an_editor_has_spoiled_is_explained(void **state)
+static void what_an_editor_has_spoiled_is_explained(void **)
 {
-    (void)state;
     char path[32];
     char other[32];
     char text[64];

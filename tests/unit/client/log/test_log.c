@@ -50,9 +50,8 @@ static unsigned count_values(void)
     return count;
 }
 
-static int clear(void **state)
+static int clear(void **)
 {
-    (void)state;
     for (; cell_count > 0; cell_count--) {
         slice_unref(&cells[cell_count - 1].key);
         slice_unref(&cells[cell_count - 1].value);
@@ -203,9 +202,8 @@ static void trim(uint64_t before)
 
 /* ---------------------------------------------------------------- cases */
 
-static void records_are_read_both_ways_across_parts_and_gaps(void **state)
+static void records_are_read_both_ways_across_parts_and_gaps(void **)
 {
-    (void)state;
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "");
     assert_string_equal(letters_of(LOG_PREV, AREG_LOG_END, 0), "");
     trim(AREG_LOG_END);
@@ -222,9 +220,8 @@ static void records_are_read_both_ways_across_parts_and_gaps(void **state)
     assert_string_equal(letters_of(LOG_PREV, AT(2, 0), 0), "acBa");
 }
 
-static void a_condition_counts_only_records_with_its_tag(void **state)
+static void a_condition_counts_only_records_with_its_tag(void **)
 {
-    (void)state;
     assert_int_equal(perform(LOG_APPEND, 1, 0, "x"), AREG_ESTALE);
     assert_int_equal(perform(LOG_APPEND, 0, 0, "ab"), AREG_OK);
     assert_int_equal(last.done.position, 2);
@@ -238,9 +235,8 @@ static void a_condition_counts_only_records_with_its_tag(void **state)
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "cdefg");
 }
 
-static void a_refused_append_deletes_its_large_records(void **state)
+static void a_refused_append_deletes_its_large_records(void **)
 {
-    (void)state;
     struct run slow;
     begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "XyZ");
     run_until(&slow, STEP_PUT);
@@ -250,9 +246,8 @@ static void a_refused_append_deletes_its_large_records(void **state)
     assert_int_equal(count_values(), 1);
 }
 
-static void a_put_that_lands_after_the_writer_has_looked_counts_once(void **state)
+static void a_put_that_lands_after_the_writer_has_looked_counts_once(void **)
 {
-    (void)state;
     struct run slow;
     begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "a");
     run_until(&slow, STEP_PUT);
@@ -305,9 +300,8 @@ static void an_outcome_stays_unknown_at_the_deadline_and_after_a_trim(void **sta
     }
 }
 
-static void a_slow_sealer_does_not_bring_a_trimmed_part_back(void **state)
+static void a_slow_sealer_does_not_bring_a_trimmed_part_back(void **)
 {
-    (void)state;
     struct run slow;
     append_each("ab");
     begin(&slow, append, "x");
@@ -319,9 +313,8 @@ static void a_slow_sealer_does_not_bring_a_trimmed_part_back(void **state)
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "x");
 }
 
-static void a_reader_is_stale_only_if_it_has_missed_a_record(void **state)
+static void a_reader_is_stale_only_if_it_has_missed_a_record(void **)
 {
-    (void)state;
     struct run forward, backward, fresh;
     append_each("abcDefg");
     trim(AT(1, 1));
@@ -358,9 +351,8 @@ static void any_trim_completes_one_that_failed_at_any_step(void **state)
     }
 }
 
-static void a_lost_part_is_reported_and_can_be_trimmed(void **state)
+static void a_lost_part_is_reported_and_can_be_trimmed(void **)
 {
-    (void)state;
     append_each("abcd");
     set_cell(&cells[1], slice_borrow("other", 5));
     assert_int_equal(perform(LOG_NEXT, 0, 0, ""), AREG_ECORRUPT);
@@ -393,9 +385,8 @@ static void the_advice_after_any_lost_register_works_and_keeps_the_later_records
     }
 }
 
-static void a_trim_passes_lost_parts_but_does_not_end_inside_one(void **state)
+static void a_trim_passes_lost_parts_but_does_not_end_inside_one(void **)
 {
-    (void)state;
     append_each("abcde");
     cells[1].is_lost = cells[2].is_lost = true;
     assert_int_equal(perform(LOG_TRIM, AT(1, 2), 0, ""), AREG_ECORRUPT);
@@ -431,9 +422,8 @@ static void after_an_old_head_is_put_back_every_acknowledged_record_is_read(void
     }
 }
 
-static void the_last_sealed_part_can_replace_a_lost_head(void **state)
+static void the_last_sealed_part_can_replace_a_lost_head(void **)
 {
-    (void)state;
     append_each("abcde");
     cells[0].is_lost = true;
     assert_int_equal(perform(LOG_TAIL, 0, 0, ""), AREG_ECORRUPT);
@@ -443,9 +433,8 @@ static void the_last_sealed_part_can_replace_a_lost_head(void **state)
     assert_string_equal(letters_of(LOG_NEXT, 0, 0), "abcdxyz");
 }
 
-static void a_log_that_is_begun_again_does_not_use_the_old_parts(void **state)
+static void a_log_that_is_begun_again_does_not_use_the_old_parts(void **)
 {
-    (void)state;
     append_each("abc");
     set_cell(&cells[0], (struct slice){0});
     append_each("xyz");
@@ -487,9 +476,8 @@ static void concurrent_appends_with_unknown_outcomes_count_once(void **state)
     }
 }
 
-static void the_stored_form_of_version_1_is_read(void **state)
+static void the_stored_form_of_version_1_is_read(void **)
 {
-    (void)state;
     static const char head[] = "areglog\1LOG-ID-1\2\0\0\0\0\0\0\0\2\0\1\0\0\0\0\0\1\0\0\0\0\0\0\0\0\1\0"
                                "RECORDID\1\0\0\0\0\1q\0\0\0\0\0\0\0q";
     set_cell(cell_of(slice_borrow("log", 3)), slice_borrow(head, sizeof head - 1));

@@ -188,16 +188,14 @@ static bool has_one_final(uint32_t shard)
     return is_same;
 }
 
-static int open_world(void **state)
+static int open_world(void **)
 {
-    (void)state;
     world_open("repl:3", "012");
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     drop_job();
     world_close();
     return 0;
@@ -232,9 +230,8 @@ static bool is_swept(unsigned host_index)
     return acceptor.accepted.round > 0 && acceptor.descriptor.bytes == 0;
 }
 
-static void before_the_founding_the_map_is_that_of_the_cluster_file(void **state)
+static void before_the_founding_the_map_is_that_of_the_cluster_file(void **)
 {
-    (void)state;
     assert_true(read_map()->serial == 0 && !map_is_founded(result->map));
     assert_int_equal(run((struct map_job_options){.goal = MAP_FOUND}), AREG_ENOTFOUND);
 }
@@ -250,9 +247,8 @@ static enum areg_error try_read(void)
     return run((struct map_job_options){.goal = MAP_READ});
 }
 
-static void no_map_needs_a_quorum_of_members(void **state)
+static void no_map_needs_a_quorum_of_members(void **)
 {
-    (void)state;
     silence("234567");
     assert_true(try_read() == AREG_OK && result->map->serial == 0);
     silence("12");
@@ -271,9 +267,8 @@ static void found_without_first_hosts(void)
     next_admin();
 }
 
-static void retired_members_do_not_show_that_there_is_no_map(void **state)
+static void retired_members_do_not_show_that_there_is_no_map(void **)
 {
-    (void)state;
     found_without_first_hosts();
     assert_int_equal(try_read(), AREG_EUNAVAIL);
     silence("");
@@ -288,9 +283,8 @@ static void as_pending(unsigned host_index, struct reply *reply)
         *reply = (struct reply){reply->kind, reply->op, reply->phase, .status = REPLY_UNKNOWN_CONFIG};
 }
 
-static void members_with_a_successor_do_not_show_that_there_is_no_map(void **state)
+static void members_with_a_successor_do_not_show_that_there_is_no_map(void **)
 {
-    (void)state;
     found_without_first_hosts();
     world.on_reply = as_pending;
     assert_int_equal(try_read(), AREG_EUNAVAIL);
@@ -309,9 +303,8 @@ static void as_ignorant(unsigned host_index, struct reply *reply)
     }
 }
 
-static void fenced_starting_and_empty_hosts_do_not_show_that_there_is_no_map(void **state)
+static void fenced_starting_and_empty_hosts_do_not_show_that_there_is_no_map(void **)
 {
-    (void)state;
     assert_int_equal(found("345"), AREG_OK);
     silence("234567");
     world.on_reply = as_ignorant;
@@ -327,9 +320,8 @@ static bool loses_copies(unsigned host_index, const struct request *request)
     return request->kind != MESSAGE_WRITE_MAP;
 }
 
-static void members_without_a_copy_still_show_that_there_is_a_map(void **state)
+static void members_without_a_copy_still_show_that_there_is_a_map(void **)
 {
-    (void)state;
     world.on_request = loses_copies;
     assert_int_equal(found("345"), AREG_OK);
     silence("34567");
@@ -337,9 +329,8 @@ static void members_without_a_copy_still_show_that_there_is_a_map(void **state)
     assert_int_equal(try_read(), AREG_EUNAVAIL);
 }
 
-static void the_founding_takes_the_configurations_and_moves_nothing(void **state)
+static void the_founding_takes_the_configurations_and_moves_nothing(void **)
 {
-    (void)state;
     assert_int_equal(change("145", 0), AREG_OK);
     world_drop();
     world_clear_log();
@@ -367,9 +358,8 @@ static bool second_founder_agrees(unsigned request_count)
     return has_died;
 }
 
-static void an_interrupted_founding_is_completed_or_replaced_but_never_doubled(void **state)
+static void an_interrupted_founding_is_completed_or_replaced_but_never_doubled(void **)
 {
-    (void)state;
     for_each_death(second_founder_agrees);
 }
 
@@ -379,9 +369,8 @@ static bool loses_finalizations(unsigned host_index, const struct request *reque
     return request->kind != MESSAGE_FINALIZE;
 }
 
-static void a_decided_founding_stops_proposers_without_a_map(void **state)
+static void a_decided_founding_stops_proposers_without_a_map(void **)
 {
-    (void)state;
     world.on_request = loses_finalizations;
     assert_int_equal(found("345"), AREG_EUNAVAIL);
     next_admin();
@@ -426,15 +415,13 @@ static bool old_plan_stays_out(unsigned request_count)
     return has_died;
 }
 
-static void after_a_sweep_no_plan_of_an_older_map_is_decided(void **state)
+static void after_a_sweep_no_plan_of_an_older_map_is_decided(void **)
 {
-    (void)state;
     for_each_death(old_plan_stays_out);
 }
 
-static void only_force_gives_up_maps_that_a_host_has_seen(void **state)
+static void only_force_gives_up_maps_that_a_host_has_seen(void **)
 {
-    (void)state;
     assert_int_equal(found("012"), AREG_OK);
     const struct request lost = {
         .kind = MESSAGE_PREPARE, .prepare.ballot = {99, 1}, .knows_maps = true, .map_serial = 5};
@@ -453,9 +440,8 @@ static void only_force_gives_up_maps_that_a_host_has_seen(void **state)
     assert_int_equal(change("123", result->map->serial), AREG_OK);
 }
 
-static void a_register_that_has_gone_back_takes_the_latest_copy(void **state)
+static void a_register_that_has_gone_back_takes_the_latest_copy(void **)
 {
-    (void)state;
     char why[CLUSTER_WHY_BYTES];
     assert_int_equal(found("012"), AREG_OK);
     struct map *later = with_pool(result->map, "567");
@@ -526,9 +512,8 @@ static bool map_can_be_edited_again(unsigned request_count)
     return has_died;
 }
 
-static void a_map_without_members_is_made_anew_from_a_copy_also_after_an_interruption(void **state)
+static void a_map_without_members_is_made_anew_from_a_copy_also_after_an_interruption(void **)
 {
-    (void)state;
     for_each_death(map_can_be_edited_again);
 }
 
@@ -540,9 +525,8 @@ static bool is_not_greeted_after_joining(unsigned host_index, const struct reque
     return spares_the_lost(host_index, request) && !(has_joined && request->kind == MESSAGE_HELLO);
 }
 
-static void a_map_that_is_made_anew_is_ahead_of_members_that_miss_the_greeting(void **state)
+static void a_map_that_is_made_anew_is_ahead_of_members_that_miss_the_greeting(void **)
 {
-    (void)state;
     assert_int_equal(found("567"), AREG_OK);
     struct map *copy = map_ref(result->map);
     for (unsigned i = 0; i < 2; i++) {
@@ -555,9 +539,8 @@ static void a_map_that_is_made_anew_is_ahead_of_members_that_miss_the_greeting(v
     map_unref(copy);
 }
 
-static void only_a_rescue_changes_a_restored_shard(void **state)
+static void only_a_rescue_changes_a_restored_shard(void **)
 {
-    (void)state;
     unsigned revived_count;
     assert_int_equal(found("345"), AREG_OK);
     for (unsigned i = 0; i < 3; i++) {
@@ -579,9 +562,8 @@ static void only_a_rescue_changes_a_restored_shard(void **state)
 
 /* ---------------------------------------------------------------- writing */
 
-static void an_edit_of_an_old_map_is_a_conflict(void **state)
+static void an_edit_of_an_old_map_is_a_conflict(void **)
 {
-    (void)state;
     assert_int_equal(found("012"), AREG_OK);
     struct map *base = map_ref(result->map);
     assert_int_equal(set_limit(base, 1), AREG_OK);
@@ -606,9 +588,8 @@ static bool is_deafness_over(void)
     return world.now_ns >= deaf_until_ns;
 }
 
-static void an_unknown_outcome_is_settled_also_after_later_edits(void **state)
+static void an_unknown_outcome_is_settled_also_after_later_edits(void **)
 {
-    (void)state;
     assert_int_equal(found("012"), AREG_OK);
     for (unsigned later_count = 0; later_count < 3; later_count++) {
         struct map *edited = map_copy(read_map());
@@ -628,9 +609,8 @@ static void an_unknown_outcome_is_settled_also_after_later_edits(void **state)
     }
 }
 
-static void the_last_128_maps_are_kept(void **state)
+static void the_last_128_maps_are_kept(void **)
 {
-    (void)state;
     assert_int_equal(found("012"), AREG_OK);
     while (result->map->serial < MAP_EARLIER_COUNT + 3)
         assert_int_equal(set_limit(result->map, result->map->serial + 1), AREG_OK);
@@ -674,9 +654,8 @@ static bool creation_can_be_repeated(unsigned request_count)
     return has_died;
 }
 
-static void an_interrupted_creation_leaves_a_whole_pool_or_can_be_repeated(void **state)
+static void an_interrupted_creation_leaves_a_whole_pool_or_can_be_repeated(void **)
 {
-    (void)state;
     for_each_death(creation_can_be_repeated);
 }
 
@@ -707,9 +686,8 @@ static void end_creation(struct map_job *slow, enum areg_error error, const char
     map_job_destroy(slow, NULL, 0);
 }
 
-static void other_edits_do_not_disturb_a_creation(void **state)
+static void other_edits_do_not_disturb_a_creation(void **)
 {
-    (void)state;
     struct map_job *slow = begin_creation();
     assert_int_equal(set_limit(read_map(), 7), AREG_OK);
     end_creation(slow, AREG_OK, "");
@@ -717,18 +695,16 @@ static void other_edits_do_not_disturb_a_creation(void **state)
     assert_true(result->map->bytes_per_s == 7);
 }
 
-static void of_two_creations_of_one_name_the_later_one_wins(void **state)
+static void of_two_creations_of_one_name_the_later_one_wins(void **)
 {
-    (void)state;
     struct map_job *slow = begin_creation();
     assert_int_equal(create_pool("456"), AREG_OK);
     end_creation(slow, AREG_ESTALE, "at the same time");
     assert_pool_works();
 }
 
-static void a_creation_does_not_set_the_reservation_of_another_ready(void **state)
+static void a_creation_does_not_set_the_reservation_of_another_ready(void **)
 {
-    (void)state;
     struct map_job *slow = begin_creation();
     struct map *edited = with_pool(read_map(), "456");
     assert_int_equal(run((struct map_job_options){.goal = MAP_WRITE, .base = result->map, .edited = edited}), AREG_OK);
@@ -737,9 +713,8 @@ static void a_creation_does_not_set_the_reservation_of_another_ready(void **stat
     assert_int_equal(map_pool_named(read_map(), "videos")->state, POOL_CREATING);
 }
 
-static void a_pool_is_not_set_ready_on_a_host_that_leaves(void **state)
+static void a_pool_is_not_set_ready_on_a_host_that_leaves(void **)
 {
-    (void)state;
     struct map_job *slow = begin_creation();
     struct map *edited = map_copy(read_map());
     edited->hosts[4].weight = 0;

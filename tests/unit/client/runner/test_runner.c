@@ -70,9 +70,8 @@ static void toy_check(const void *machine)
 }
 
 /* The engine has room for all operations but one. No host answers it. */
-static int begin(void **state)
+static int begin(void **)
 {
-    (void)state;
     static const struct machine_shape shape = {.next = toy_next,
                                                .submitted = toy_submitted,
                                                .refused = toy_refused,
@@ -88,9 +87,8 @@ static int begin(void **state)
     return engine ? 0 : -1;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-    (void)state;
     client_destroy(engine);
     return 0;
 }
@@ -105,9 +103,8 @@ static void cancel_and_take(void)
     assert_int_equal(runner_running_count(&toy.runner), 0);
 }
 
-static void an_operation_waits_for_room_in_the_engine(void **state)
+static void an_operation_waits_for_room_in_the_engine(void **)
 {
-    (void)state;
     toy.runner.driver.retry_ns = RETRY_NS;
     runner_run(&toy.runner, engine, now);
     assert_int_equal(toy.offered_count, OP_COUNT - 1);
@@ -119,26 +116,23 @@ static void an_operation_waits_for_room_in_the_engine(void **state)
     assert_true(runner_is_running(&toy.runner, OP_COUNT - 1));
 }
 
-static void without_a_retry_a_full_engine_refuses_the_operation(void **state)
+static void without_a_retry_a_full_engine_refuses_the_operation(void **)
 {
-    (void)state;
     runner_run(&toy.runner, engine, now);
     assert_int_equal(toy.error, AREG_EBUSY);
     assert_int_equal(runner_running_count(&toy.runner), OP_COUNT - 1);
 }
 
-static void at_the_limit_of_its_driver_a_machine_waits_for_an_outcome(void **state)
+static void at_the_limit_of_its_driver_a_machine_waits_for_an_outcome(void **)
 {
-    (void)state;
     toy.runner.driver.running_count_max = 1;
     runner_run(&toy.runner, engine, now);
     assert_int_equal(toy.offered_count, 1);
     assert_true(runner_wake_ns(&toy.runner) == UINT64_MAX);
 }
 
-static void a_machine_that_has_ended_gets_no_outcomes(void **state)
+static void a_machine_that_has_ended_gets_no_outcomes(void **)
 {
-    (void)state;
     runner_run(&toy.runner, engine, now);
     toy.has_ended = true;
     cancel_and_take();
@@ -152,9 +146,8 @@ static bool note_op(struct runner *runner, struct client *unused, struct submiss
     return false;
 }
 
-static void only_keys_without_a_shard_are_routed_to_the_pool(void **state)
+static void only_keys_without_a_shard_are_routed_to_the_pool(void **)
 {
-    (void)state;
     struct client_op seen;
     toy.runner.driver = (struct runner_driver){.arg = &seen, .submit = note_op};
     toy.runner.pool = (struct shard_range){.first = 100, .count = 7};
@@ -170,9 +163,8 @@ static void only_keys_without_a_shard_are_routed_to_the_pool(void **state)
     assert_int_equal(seen.shard, 3);
 }
 
-static void an_operation_that_is_handed_out_runs_until_its_outcome(void **state)
+static void an_operation_that_is_handed_out_runs_until_its_outcome(void **)
 {
-    (void)state;
     struct submission submission;
     for (unsigned slot = 0; slot < OP_COUNT; slot++) {
         assert_true(runner_hand_out(&toy.runner, now, &submission));

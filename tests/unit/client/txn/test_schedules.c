@@ -349,9 +349,8 @@ static const struct cast rollback = {{":xy", ":wy", "!y", "!y"}};
 static const struct cast crowd = {{"z:xy", ":z", "x:", "y:yZ", ":x", "!x", "!y"}};
 static const struct cast wide = {{"w:wxyz", "w+xz:wxY", "!w", "!x", "!y", "!z"}};
 
-static void all_schedules_have_a_serial_order(void **state)
+static void all_schedules_have_a_serial_order(void **)
 {
-    (void)state;
     const struct cast *casts[] = {&lone, &chain, &skew, &snapshot, &request, &deletion, &rollback, &crowd, &wide};
     const char *rounds = getenv("AREG_TEST_ROUNDS"); /* NOLINT(concurrency-mt-unsafe) */
     const unsigned run_count = rounds ? (unsigned)strtoul(rounds, NULL, 10) : 40000;
@@ -366,9 +365,8 @@ static void all_schedules_have_a_serial_order(void **state)
     assert_true(commit_count > run_count / 2);
 }
 
-static void the_schedules_find_each_planted_bug(void **state)
+static void the_schedules_find_each_planted_bug(void **)
 {
-    (void)state;
     const struct {
         enum plant plant;
         const struct cast *cast;

@@ -17,18 +17,16 @@ static struct registers registers;
 static struct txn *txn;
 static const char *detail;
 
-static int begin(void **state)
+static int begin(void **)
 {
-    (void)state;
     txn = txn_create();
     registers_put(&registers, "x", text("old x"));
     registers_put(&registers, "y", text("old y"));
     return 0;
 }
 
-static int clear(void **state)
+static int clear(void **)
 {
-    (void)state;
     txn_destroy(txn);
     registers_clear(&registers, 0, 255);
     plant_active = PLANT_NONE;
@@ -84,9 +82,8 @@ static struct txn_op *commit_both_for(unsigned step_count)
 }
 enum { LOCKED_STEP_COUNT = 4, CHECKED_STEP_COUNT, COMMITTED_STEP_COUNT, ALL_STEP_COUNT = 8 };
 
-static void a_transaction_reads_its_own_writes(void **state)
+static void a_transaction_reads_its_own_writes(void **)
 {
-    (void)state;
     struct tag tag;
     assert_null(txn_get(txn, text("x"), &tag));
     assert_int_equal(read_key("x"), AREG_OK);
@@ -101,9 +98,8 @@ static void a_transaction_reads_its_own_writes(void **state)
     assert_int_equal(commit(), AREG_EINVAL);
 }
 
-static void one_key_alone_takes_one_write(void **state)
+static void one_key_alone_takes_one_write(void **)
 {
-    (void)state;
     assert_int_equal(read_key("x"), AREG_OK);
     put("x", "new x");
     struct txn_op *op = txn_op_commit(txn, 7);
@@ -112,9 +108,8 @@ static void one_key_alone_takes_one_write(void **state)
     assert_true(holds('x', "new x"));
 }
 
-static void a_conflict_in_a_read_also_fails_the_commit(void **state)
+static void a_conflict_in_a_read_also_fails_the_commit(void **)
 {
-    (void)state;
     assert_int_equal(read_key("x"), AREG_OK);
     registers_put(&registers, "x", text("other"));
     assert_int_equal(read_key("y"), AREG_ESTALE);
@@ -123,9 +118,8 @@ static void a_conflict_in_a_read_also_fails_the_commit(void **state)
     assert_true(txn->has_conflict && !registers.cells['z'].exists);
 }
 
-static void a_failed_expectation_is_a_conflict_only_beside_a_stale_read(void **state)
+static void a_failed_expectation_is_a_conflict_only_beside_a_stale_read(void **)
 {
-    (void)state;
     for (unsigned is_stale = 0; is_stale < 2; is_stale++, txn_reset(txn)) {
         assert_int_equal(read_key("r"), AREG_OK);
         assert_int_equal(txn_expect(txn, text("x"), TAG_ZERO, &detail), AREG_OK);
@@ -144,9 +138,8 @@ static void a_failed_expectation_is_a_conflict_only_beside_a_stale_read(void **s
     assert_true(holds('y', "old y") && holds('z', "new z"));
 }
 
-static void the_largest_transaction_runs_in_32_slots_and_hosts_complete_it(void **state)
+static void the_largest_transaction_runs_in_32_slots_and_hosts_complete_it(void **)
 {
-    (void)state;
     for (unsigned i = 1; i <= TXN_KEY_COUNT_MAX; i++)
         put((char[]){(char)i, 0}, "new");
     assert_int_equal(put_bytes("\xff", text("new")), AREG_ETOOBIG);
@@ -169,9 +162,8 @@ static void the_largest_transaction_runs_in_32_slots_and_hosts_complete_it(void 
         assert_true(holds((char)i, "new"));
 }
 
-static void old_and_new_values_count_for_the_limit_before_any_effect(void **state)
+static void old_and_new_values_count_for_the_limit_before_any_effect(void **)
 {
-    (void)state;
     struct slice large = slice_of(buffer_create(TXN_VALUE_BYTES_MAX), 0, TXN_VALUE_BYTES_MAX);
     memset(buffer_at(large.owner), 0, large.bytes);
     assert_int_equal(put_bytes("x", large), AREG_OK);
@@ -191,9 +183,8 @@ static void old_and_new_values_count_for_the_limit_before_any_effect(void **stat
     slice_unref(&large);
 }
 
-static void each_failure_of_each_step_has_a_true_outcome(void **state)
+static void each_failure_of_each_step_has_a_true_outcome(void **)
 {
-    (void)state;
     const enum areg_error errors[] = {AREG_EUNAVAIL, AREG_EFULL, AREG_EACCES, AREG_ENOMEM};
     for (unsigned i = 0; i < ALL_STEP_COUNT * 4; i++, begin_anew()) {
         struct txn_op *op = commit_both_for(i / 4);
@@ -214,9 +205,8 @@ static void each_failure_of_each_step_has_a_true_outcome(void **state)
     }
 }
 
-static void a_cancellation_frees_even_a_lock_of_unknown_outcome(void **state)
+static void a_cancellation_frees_even_a_lock_of_unknown_outcome(void **)
 {
-    (void)state;
     for (unsigned count = 0; count < COMMITTED_STEP_COUNT; count++, begin_anew()) {
         struct txn_op *op = commit_both_for(count);
         struct client_op step;
@@ -234,9 +224,8 @@ static void a_cancellation_frees_even_a_lock_of_unknown_outcome(void **state)
     }
 }
 
-static void each_abort_by_a_host_doubles_the_timer_up_to_its_limit(void **state)
+static void each_abort_by_a_host_doubles_the_timer_up_to_its_limit(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 5; i++, txn_reset(txn)) {
         struct txn_op *op = commit_both_for(LOCKED_STEP_COUNT + i % 2);
         assert_int_equal(registers.cells['y'].intent.timer_ms, i < 3 ? 1000U << i : 8000);
@@ -248,18 +237,16 @@ static void each_abort_by_a_host_doubles_the_timer_up_to_its_limit(void **state)
     }
 }
 
-static void the_timer_of_each_key_grows_with_all_values(void **state)
+static void the_timer_of_each_key_grows_with_all_values(void **)
 {
-    (void)state;
     static const uint8_t large[TXN_VALUE_BYTES_MAX / 2];
     assert_int_equal(put_bytes("z", slice_borrow(large, sizeof large)), AREG_OK);
     txn_op_destroy(commit_both_for(6));
     assert_int_equal(registers.cells['y'].intent.timer_ms, (TXN_TIMER_MS_MIN + TXN_TIMER_MS_MAX) / 2);
 }
 
-static void after_a_conflict_the_smallest_key_is_locked_alone(void **state)
+static void after_a_conflict_the_smallest_key_is_locked_alone(void **)
 {
-    (void)state;
     struct txn_op *op = commit_both_for(2);
     registers_put(&registers, "y", text("other"));
     assert_int_equal(registers_run(&registers, op).error, AREG_ESTALE);
@@ -274,9 +261,8 @@ static void after_a_conflict_the_smallest_key_is_locked_alone(void **state)
     txn_op_destroy(op);
 }
 
-static void a_rollback_keeps_a_renewal_since_the_read(void **state)
+static void a_rollback_keeps_a_renewal_since_the_read(void **)
 {
-    (void)state;
     struct cell *lease = &registers.cells['x'];
     for (unsigned is_planted = 0; is_planted < 2; is_planted++, begin_anew()) {
         plant_active = is_planted ? PLANT_TXN_LOCK_ON_TAG : PLANT_NONE;
@@ -291,9 +277,8 @@ static void a_rollback_keeps_a_renewal_since_the_read(void **state)
     }
 }
 
-static void a_clean_up_takes_the_age_of_the_intent_from_the_ttl(void **state)
+static void a_clean_up_takes_the_age_of_the_intent_from_the_ttl(void **)
 {
-    (void)state;
     struct cell *session = &registers.cells['x'];
     session->ttl_ms = 9000;
     txn_op_destroy(commit_both_for(LOCKED_STEP_COUNT));
@@ -302,9 +287,8 @@ static void a_clean_up_takes_the_age_of_the_intent_from_the_ttl(void **state)
     assert_int_equal(session->ttl_ms, 9000 - (TXN_TIMER_MS_MIN - 1));
 }
 
-static void a_rollback_deletes_a_key_whose_ttl_is_over(void **state)
+static void a_rollback_deletes_a_key_whose_ttl_is_over(void **)
 {
-    (void)state;
     struct cell *session = &registers.cells['x'];
     for (uint64_t left_ms = 2; left_ms > 0; left_ms--, begin_anew()) {
         const struct tag tag = session->tag;
@@ -315,9 +299,8 @@ static void a_rollback_deletes_a_key_whose_ttl_is_over(void **state)
     }
 }
 
-static void a_worker_frees_the_keys_that_it_can_reach(void **state)
+static void a_worker_frees_the_keys_that_it_can_reach(void **)
 {
-    (void)state;
     put("z", "new z");
     txn_op_destroy(commit_both_for(9));
     struct txn_op *op = txn_op_clean(text("x"), TAG_ZERO);
@@ -331,9 +314,8 @@ static void a_worker_frees_the_keys_that_it_can_reach(void **state)
     assert_true(clean("x").has_applied && holds('y', "new y"));
 }
 
-static void an_old_timer_leaves_a_new_intent_alone(void **state)
+static void an_old_timer_leaves_a_new_intent_alone(void **)
 {
-    (void)state;
     const struct tag old_version = registers.cells['x'].version;
     struct txn_op *op = commit_both_for(LOCKED_STEP_COUNT);
     assert_int_equal(registers_run(&registers, txn_op_clean(text("x"), old_version)).error, AREG_OK);
@@ -348,9 +330,8 @@ static void forge(const char *key, struct stored_intent intent)
     slice_unref(&value);
 }
 
-static void a_forged_intent_affects_only_its_own_key(void **state)
+static void a_forged_intent_affects_only_its_own_key(void **)
 {
-    (void)state;
     struct txn_op *op = commit_both_for(LOCKED_STEP_COUNT);
     forge("a", (struct stored_intent){.id = 7, .primary = text("x")});
     assert_true(clean("a").has_rolled_back);
@@ -366,9 +347,8 @@ static void a_forged_intent_affects_only_its_own_key(void **state)
     assert_int_equal(registers_run(&registers, op).error, AREG_OK);
 }
 
-static void the_stored_form_of_version_1_is_written(void **state)
+static void the_stored_form_of_version_1_is_written(void **)
 {
-    (void)state;
     static const char stored[] = "aregint\1"
                                  "\1"
                                  "\7\0\0\0\0\0\0\0"
@@ -385,9 +365,8 @@ static void the_stored_form_of_version_1_is_written(void **state)
                          bytes == sizeof stored - 1);
 }
 
-static void a_loaded_transaction_commits_only_if_its_reads_still_hold(void **state)
+static void a_loaded_transaction_commits_only_if_its_reads_still_hold(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++, begin_anew()) {
         assert_int_equal(read_key("x"), AREG_OK);
         assert_int_equal(read_key("y"), AREG_OK);

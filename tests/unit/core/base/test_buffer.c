@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,9 +18,8 @@ static void count_free(void *memory, void *arg)
     ++*(unsigned *)arg;
 }
 
-static void a_created_buffer_is_aligned_and_all_of_it_is_usable(void **state)
+static void a_created_buffer_is_aligned_and_all_of_it_is_usable(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 63, 64, 65, 4096, 1 << 20};
     for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         struct buffer *buffer = buffer_create(sizes[i]);
@@ -33,17 +31,15 @@ static void a_created_buffer_is_aligned_and_all_of_it_is_usable(void **state)
     }
 }
 
-static void a_buffer_that_memory_cannot_hold_is_refused(void **state)
+static void a_buffer_that_memory_cannot_hold_is_refused(void **)
 {
-    (void)state;
     assert_null(buffer_create(SIZE_MAX));
     assert_null(buffer_create(SIZE_MAX - 64));
     assert_null(buffer_create(SIZE_MAX / 2 + 1));
 }
 
-static void foreign_memory_is_freed_once_by_the_last_reference(void **state)
+static void foreign_memory_is_freed_once_by_the_last_reference(void **)
 {
-    (void)state;
     unsigned free_count = 0;
     char memory[10];
     struct buffer *buffer = buffer_wrap(memory, sizeof memory, count_free, &free_count);
@@ -56,18 +52,16 @@ static void foreign_memory_is_freed_once_by_the_last_reference(void **state)
     assert_int_equal(free_count, 1);
 }
 
-static void no_buffer_may_be_referenced_and_dropped(void **state)
+static void no_buffer_may_be_referenced_and_dropped(void **)
 {
-    (void)state;
     assert_null(buffer_ref(NULL));
     buffer_unref(NULL);
     struct slice empty = slice_ref((struct slice){0});
     slice_unref(&empty);
 }
 
-static void a_slice_keeps_its_owner_alive(void **state)
+static void a_slice_keeps_its_owner_alive(void **)
 {
-    (void)state;
     unsigned free_count = 0;
     uint8_t memory[10] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
     struct buffer *buffer = buffer_wrap(memory, sizeof memory, count_free, &free_count);
@@ -82,9 +76,8 @@ static void a_slice_keeps_its_owner_alive(void **state)
     assert_int_equal(window.bytes, 0);
 }
 
-static void a_copy_is_counted_and_stands_on_memory_of_its_own(void **state)
+static void a_copy_is_counted_and_stands_on_memory_of_its_own(void **)
 {
-    (void)state;
     char text[] = "fragment";
     struct slice copy = slice_copy(slice_borrow(text, 8));
     text[0] = 'F';
@@ -117,9 +110,8 @@ static int compare_slowly(const uint8_t *a, size_t a_bytes, const uint8_t *b, si
     }
 }
 
-static void slices_are_ordered_by_their_bytes_and_a_prefix_is_smaller(void **state)
+static void slices_are_ordered_by_their_bytes_and_a_prefix_is_smaller(void **)
 {
-    (void)state;
     enum { WORD_COUNT = 1 + 3 + 9 + 27 + 81 };
     for (unsigned i = 0; i < WORD_COUNT; i++)
         for (unsigned j = 0; j < WORD_COUNT; j++) {
@@ -169,9 +161,8 @@ static void *use_shared(void *arg)
     return NULL;
 }
 
-static void threads_that_share_a_buffer_free_it_once_after_all_that_they_did(void **state)
+static void threads_that_share_a_buffer_free_it_once_after_all_that_they_did(void **)
 {
-    (void)state;
     uint8_t memory[THREAD_COUNT] = {0};
     struct shared shared = {0};
     shared.buffer = buffer_wrap(memory, sizeof memory, sum_up, &shared);
@@ -209,9 +200,8 @@ static void *create_and_free(void *arg)
     return NULL;
 }
 
-static void large_buffers_that_were_freed_are_used_again(void **state)
+static void large_buffers_that_were_freed_are_used_again(void **)
 {
-    (void)state;
     buffer_keep_freed(4 * MIB);
     struct buffer *buffers[4];
     for (unsigned i = 0; i < 4; i++)
@@ -239,9 +229,8 @@ static size_t allocated_mib(void)
     return (heap.uordblks + heap.hblkhd) / MIB;
 }
 
-static void a_sweep_frees_only_buffers_that_were_unused_since_the_last_one(void **state)
+static void a_sweep_frees_only_buffers_that_were_unused_since_the_last_one(void **)
 {
-    (void)state;
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
     skip(); /* Their allocators have no statistics. */
 #endif
@@ -256,9 +245,8 @@ static void a_sweep_frees_only_buffers_that_were_unused_since_the_last_one(void 
     buffer_keep_freed(0);
 }
 
-static void threads_never_get_the_same_freed_buffer(void **state)
+static void threads_never_get_the_same_freed_buffer(void **)
 {
-    (void)state;
     buffer_keep_freed(MIB);
     pthread_t threads[THREAD_COUNT];
     for (size_t i = 0; i < THREAD_COUNT; i++)

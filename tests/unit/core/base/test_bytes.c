@@ -9,9 +9,8 @@
 
 #include <cmocka.h>
 
-static void numbers_are_written_little_endian(void **state)
+static void numbers_are_written_little_endian(void **)
 {
-    (void)state;
     uint8_t to[15];
     struct bytes_writer writer = bytes_writer_on(to, sizeof to);
     bytes_put_u8(&writer, 0x01);
@@ -24,9 +23,8 @@ static void numbers_are_written_little_endian(void **state)
         assert_int_equal(to[i], i + 1);
 }
 
-static void a_text_is_its_length_and_its_bytes(void **state)
+static void a_text_is_its_length_and_its_bytes(void **)
 {
-    (void)state;
     uint8_t to[16];
     struct bytes_writer writer = bytes_writer_on(to, sizeof to);
     bytes_put_text(&writer, "abc", 3);
@@ -123,9 +121,8 @@ static unsigned draw_fields(struct random_source *random, struct field fields[FI
     return count;
 }
 
-static void whatever_is_written_reads_back(void **state)
+static void whatever_is_written_reads_back(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 2000; round++) {
         struct field fields[FIELD_COUNT_MAX];
@@ -145,9 +142,8 @@ static void whatever_is_written_reads_back(void **state)
     }
 }
 
-static void a_reader_past_its_end_fails_once_and_for_all_and_reads_zeroes(void **state)
+static void a_reader_past_its_end_fails_once_and_for_all_and_reads_zeroes(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 200; round++) {
         struct field fields[FIELD_COUNT_MAX];
@@ -173,9 +169,8 @@ static void a_reader_past_its_end_fails_once_and_for_all_and_reads_zeroes(void *
     }
 }
 
-static void a_writer_without_room_fails_and_writes_nothing_past_it(void **state)
+static void a_writer_without_room_fails_and_writes_nothing_past_it(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 200; round++) {
         struct field fields[FIELD_COUNT_MAX];
@@ -197,9 +192,8 @@ static void a_writer_without_room_fails_and_writes_nothing_past_it(void **state)
     }
 }
 
-static void what_follows_a_failure_is_neither_written_nor_read(void **state)
+static void what_follows_a_failure_is_neither_written_nor_read(void **)
 {
-    (void)state;
     uint8_t at[4] = {1, 2, 3, 4};
     struct bytes_writer writer = bytes_writer_on(at, sizeof at);
     bytes_put_u64(&writer, 0);
@@ -215,9 +209,8 @@ static void what_follows_a_failure_is_neither_written_nor_read(void **state)
     assert_false(bytes_reader_is_done(&reader));
 }
 
-static void a_text_of_more_bytes_than_its_length_can_say_fails(void **state)
+static void a_text_of_more_bytes_than_its_length_can_say_fails(void **)
 {
-    (void)state;
     enum { TEXT_BYTES_MAX = 65535 };
     char *text = calloc(1, TEXT_BYTES_MAX + 1);
     uint8_t *to = malloc(TEXT_BYTES_MAX + 100);
@@ -231,9 +224,8 @@ static void a_text_of_more_bytes_than_its_length_can_say_fails(void **state)
     free(text);
 }
 
-static void a_string_with_a_nul_or_too_long_for_its_room_fails(void **state)
+static void a_string_with_a_nul_or_too_long_for_its_room_fails(void **)
 {
-    (void)state;
     char to[5];
     struct bytes_reader reader = bytes_reader_on("\x04\0abcd", 6);
     bytes_get_string(&reader, to, sizeof to - 1);
@@ -251,9 +243,8 @@ static void a_string_with_a_nul_or_too_long_for_its_room_fails(void **state)
     assert_string_equal(to, "");
 }
 
-static void a_slice_is_borrowed_from_what_is_read(void **state)
+static void a_slice_is_borrowed_from_what_is_read(void **)
 {
-    (void)state;
     static const char from[] = "abcdef";
     struct bytes_reader reader = bytes_reader_on(from, 6);
     const struct slice first = bytes_get_slice(&reader, 2);
@@ -264,9 +255,8 @@ static void a_slice_is_borrowed_from_what_is_read(void **state)
     assert_true(bytes_reader_is_done(&reader));
 }
 
-static void a_reader_of_nothing_is_done_and_gives_nothing(void **state)
+static void a_reader_of_nothing_is_done_and_gives_nothing(void **)
 {
-    (void)state;
     struct bytes_reader reader = bytes_reader_on(NULL, 0);
     assert_true(bytes_reader_is_done(&reader));
     assert_int_equal(bytes_get_slice(&reader, 0).bytes, 0);

@@ -13,9 +13,8 @@
 
 #include <cmocka.h>
 
-static void a_failed_check_aborts_and_names_the_claim_and_its_place(void **state)
+static void a_failed_check_aborts_and_names_the_claim_and_its_place(void **)
 {
-    (void)state;
     int ends[2];
     assert_int_equal(pipe(ends), 0);
     const int line = __LINE__ + 5;
@@ -50,9 +49,8 @@ static int is_evaluated(void)
     return 1;
 }
 
-static void a_claim_is_evaluated_once_and_a_slow_one_only_where_asked_for(void **state)
+static void a_claim_is_evaluated_once_and_a_slow_one_only_where_asked_for(void **)
 {
-    (void)state;
     evaluations = 0;
     CHECK(is_evaluated());
     assert_int_equal(evaluations, 1);

@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
-static void the_digest_is_blake2b_of_128_bits(void **state)
+static void the_digest_is_blake2b_of_128_bits(void **)
 {
-    (void)state;
     /* From Python: hashlib.blake2b(text, digest_size=16). */
     static const uint8_t of_nothing[DIGEST_BYTES] = {0xca, 0xe6, 0x69, 0x41, 0xd9, 0xef, 0xbd, 0x40,
                                                      0x4e, 0x4d, 0x88, 0x75, 0x8e, 0xa6, 0x76, 0x70};

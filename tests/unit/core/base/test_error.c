@@ -9,10 +9,7 @@
 
 enum outcome { DONE, NO_EFFECT, UNKNOWN };
 
-#define CODE(code, outcome)                                                                                            \
-    {                                                                                                                  \
-        code, #code, outcome                                                                                           \
-    }
+#define CODE(code, outcome) {code, #code, outcome}
 
 static const struct {
     enum areg_error error;
@@ -37,18 +34,16 @@ static const struct {
 };
 enum { CODE_COUNT = sizeof codes / sizeof codes[0] };
 
-static void every_code_has_its_number_and_its_own_name(void **state)
+static void every_code_has_its_number_and_its_own_name(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT; i++) {
         assert_int_equal(codes[i].error, i); /* the numbers are part of the ABI */
         assert_string_equal(error_name(codes[i].error), codes[i].name);
     }
 }
 
-static void every_code_has_a_sentence_of_its_own(void **state)
+static void every_code_has_a_sentence_of_its_own(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT; i++) {
         const char *sentence = error_sentence(codes[i].error);
         assert_true(strlen(sentence) >= 4);
@@ -58,9 +53,8 @@ static void every_code_has_a_sentence_of_its_own(void **state)
     }
 }
 
-static void only_what_had_no_effect_may_be_retried(void **state)
+static void only_what_had_no_effect_may_be_retried(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < CODE_COUNT; i++)
         if (codes[i].outcome != NO_EFFECT)
             assert_false(error_may_retry(codes[i].error));
@@ -70,9 +64,8 @@ static void only_what_had_no_effect_may_be_retried(void **state)
     assert_false(error_may_retry(AREG_ESTALE));
 }
 
-static void a_number_that_is_no_code_is_named_as_such(void **state)
+static void a_number_that_is_no_code_is_named_as_such(void **)
 {
-    (void)state;
     static const int numbers[] = {CODE_COUNT, CODE_COUNT + 1, 1 << 20, -1};
     for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         const enum areg_error error = (enum areg_error)numbers[i];

@@ -25,9 +25,8 @@ static uint64_t quantile_of(const uint64_t *sorted, uint64_t count, uint32_t per
     return sorted[rank ? rank - 1 : 0];
 }
 
-static void quantiles_are_within_a_64th(void **state)
+static void quantiles_are_within_a_64th(void **)
 {
-    (void)state;
     enum { COUNT = 20000 };
     static uint64_t values[COUNT];
     static struct histogram histogram;
@@ -52,9 +51,8 @@ static void quantiles_are_within_a_64th(void **state)
     }
 }
 
-static void small_and_extreme_values_are_exact(void **state)
+static void small_and_extreme_values_are_exact(void **)
 {
-    (void)state;
     static struct histogram histogram;
     assert_int_equal(histogram_quantile(&histogram, 50000), 0);
     histogram_add(&histogram, 0);
@@ -67,9 +65,8 @@ static void small_and_extreme_values_are_exact(void **state)
     assert_int_equal(histogram_quantile(&histogram, 100000), UINT64_MAX);
 }
 
-static void merging_is_adding_all(void **state)
+static void merging_is_adding_all(void **)
 {
-    (void)state;
     static struct histogram parts[2];
     static struct histogram whole;
     struct random_source random = {.state = 7};

@@ -30,31 +30,27 @@ static uint64_t run_rounds(struct pace *pace, struct route route, unsigned round
     return count;
 }
 
-static void every_round_ends_in_time_if_one_write_does(void **state)
+static void every_round_ends_in_time_if_one_write_does(void **)
 {
-    (void)state;
     for (size_t value_bytes = 1; value_bytes < 600000; value_bytes += value_bytes / 4 + 1)
         run_rounds(&(struct pace){0}, (struct route){100, 125, value_bytes}, 50);
 }
 
-static void rounds_grow_on_a_fast_link_also_if_it_is_far(void **state)
+static void rounds_grow_on_a_fast_link_also_if_it_is_far(void **)
 {
-    (void)state;
     assert_true(run_rounds(&(struct pace){0}, (struct route){1, 100000, 100}, 3) >= 256);
     assert_true(run_rounds(&(struct pace){0}, (struct route){600, 100000, 1000000}, 5) >= 16);
 }
 
-static void rounds_shrink_when_the_link_slows_down(void **state)
+static void rounds_shrink_when_the_link_slows_down(void **)
 {
-    (void)state;
     struct pace pace = {0};
     const uint64_t count = run_rounds(&pace, (struct route){10, 1000, 10000}, 10);
     assert_true(run_rounds(&pace, (struct route){10, 300, 10000}, 2) < count / 3);
 }
 
-static void rounds_grow_again_when_only_the_latency_has_risen(void **state)
+static void rounds_grow_again_when_only_the_latency_has_risen(void **)
 {
-    (void)state;
     struct pace pace = {0};
     run_rounds(&pace, (struct route){1, 1000, 10000}, 10);
     assert_true(run_rounds(&pace, (struct route){1600, 1000, 10000}, 40) >= 50);

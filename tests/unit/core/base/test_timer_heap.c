@@ -23,9 +23,8 @@ static uint64_t smallest_of(const struct subject *subjects)
     return due_ns;
 }
 
-static void the_first_is_always_the_smallest(void **state)
+static void the_first_is_always_the_smallest(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct subject subjects[SUBJECT_COUNT] = {0};
     struct timer_heap heap = {0};
@@ -54,9 +53,8 @@ static void the_first_is_always_the_smallest(void **state)
     timer_heap_fini(&heap);
 }
 
-static void timers_come_in_order_and_those_of_one_instant_by_their_ties(void **state)
+static void timers_come_in_order_and_those_of_one_instant_by_their_ties(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct timer_heap heap = {0};
     struct timer last = {0};

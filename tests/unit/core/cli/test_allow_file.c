@@ -35,9 +35,8 @@ static struct allow_list *read_well(const char *text)
     return list;
 }
 
-static void a_file_from_any_editor_is_read(void **state)
+static void a_file_from_any_editor_is_read(void **)
 {
-    (void)state;
     struct allow_list *list = read_well("\xef\xbb\xbf# keys\r\nclosed = true;\r\npeers = (\r\n"
                                         "{ name = \"s1\"; key = \"" KEY_B "\"; role = \"host\"; },\r\n"
                                         "{ name = \"web\"; key = \"" KEY_A_UPPER "\"; role = \"Write\";\r\n"
@@ -51,9 +50,8 @@ static void a_file_from_any_editor_is_read(void **state)
     allow_unref(list);
 }
 
-static void a_mistake_is_reported_with_its_line(void **state)
+static void a_mistake_is_reported_with_its_line(void **)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"", "expected peers = ("},
         {"\npeers = { };", ":2: expected peers = ("},
@@ -102,9 +100,8 @@ static struct allow_list *print_and_read(const struct allow_list *list)
     return again;
 }
 
-static void a_printed_list_is_read_back_with_any_byte_in_a_prefix(void **state)
+static void a_printed_list_is_read_back_with_any_byte_in_a_prefix(void **)
 {
-    (void)state;
     struct allow_record records[256] = {{.name = "s1", .grant.role = ROLE_HOST}};
     for (unsigned i = 1; i < 256; i++)
         records[i] = (struct allow_record){
@@ -117,9 +114,8 @@ static void a_printed_list_is_read_back_with_any_byte_in_a_prefix(void **state)
     allow_unref(list);
 }
 
-static void the_denial_of_holds_is_printed_and_read_also_as_the_last_release_prints_it(void **state)
+static void the_denial_of_holds_is_printed_and_read_also_as_the_last_release_prints_it(void **)
 {
-    (void)state;
     const char *const texts[] = {PEER_A("role = \"read\"; holds = false;"),
                                  PEER_A("role = \"read\"; prefix = \"\\xffno-holds\";")};
     for (unsigned i = 0; i < 2; i++) {
@@ -131,9 +127,8 @@ static void the_denial_of_holds_is_printed_and_read_also_as_the_last_release_pri
     }
 }
 
-static void removed_keys_are_not_printed(void **state)
+static void removed_keys_are_not_printed(void **)
 {
-    (void)state;
     const struct allow_record record = {.name = "web", .grant.role = ROLE_READ, .is_removed = true, .version = 1};
     struct allow_list *list;
     assert_int_equal(allow_create(&list, &record, 1, (struct allow_closing){0}), AREG_OK);

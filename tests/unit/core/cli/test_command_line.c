@@ -43,9 +43,8 @@ static enum areg_error parse(struct values *values, struct command_line *line, c
     return command_line_parse(flags, argc, argv, line, why);
 }
 
-static void flags_and_words_may_be_mixed(void **state)
+static void flags_and_words_may_be_mixed(void **)
 {
-    (void)state;
     struct values values = {.count = 5};
     struct command_line line;
     char why[COMMAND_LINE_WHY_BYTES];
@@ -65,9 +64,8 @@ static void flags_and_words_may_be_mixed(void **state)
     assert_null(line.rest[2]);
 }
 
-static void mistakes_are_explained(void **state)
+static void mistakes_are_explained(void **)
 {
-    (void)state;
     static const struct {
         const char *text;
         const char *why;
@@ -96,9 +94,8 @@ static void mistakes_are_explained(void **state)
     }
 }
 
-static void help_is_aligned(void **state)
+static void help_is_aligned(void **)
 {
-    (void)state;
     struct values values = {0};
     struct flag flags[FLAG_ROOM];
     fill_flags(&values, flags);
@@ -114,9 +111,8 @@ static void help_is_aligned(void **state)
                               "      --run TIME     how long\n");
 }
 
-static void a_repeated_flag_collects_its_texts_up_to_the_limit(void **state)
+static void a_repeated_flag_collects_its_texts_up_to_the_limit(void **)
 {
-    (void)state;
     struct flag_texts texts = {0};
     const struct flag flags[] = {{"prefix", 0, FLAG_TEXTS, &texts, "P", "which", 0, 0}, {0}};
     struct command_line line;

@@ -24,9 +24,8 @@ static enum areg_error open_content(config_t *conf, const char *content, size_t 
     return error;
 }
 
-static void a_mark_crlf_and_trailing_commas_change_nothing(void **state)
+static void a_mark_crlf_and_trailing_commas_change_nothing(void **)
 {
-    (void)state;
     static const char content[] = "\xef\xbb\xbfhosts = (\r\n  { on = [ 1, 2, ], },\r\n);\r\nlast = 1; # the end";
     config_t conf;
     assert_int_equal(open_content(&conf, content, strlen(content)), AREG_OK);
@@ -36,9 +35,8 @@ static void a_mark_crlf_and_trailing_commas_change_nothing(void **state)
     config_destroy(&conf);
 }
 
-static void another_encoding_is_explained(void **state)
+static void another_encoding_is_explained(void **)
 {
-    (void)state;
     config_t conf;
     assert_int_equal(open_content(&conf, "\xff\xfei\0d\0", 6), AREG_EINVAL);
     assert_non_null(strstr(why, "save it as UTF-8"));
@@ -50,9 +48,8 @@ static void open_well(config_t *conf, const char *content)
         fail_msg("%s: %s", content, why);
 }
 
-static void a_text_may_have_any_quotes_or_none(void **state)
+static void a_text_may_have_any_quotes_or_none(void **)
 {
-    (void)state;
     static const char *const cases[][3] = {
         {"a = 10GiB", "a", "10GiB"},
         {"a = 1.5 GiB # c\nb = 1", "a", "1.5 GiB"},
@@ -87,9 +84,8 @@ static void a_text_may_have_any_quotes_or_none(void **state)
     }
 }
 
-static void a_leading_zero_never_means_octal(void **state)
+static void a_leading_zero_never_means_octal(void **)
 {
-    (void)state;
     config_t conf;
     open_well(&conf, "a = [010, 0000000000000000000000010, +10, 0xA, 10L]; b =\n true");
     for (int i = 0; i < 5; i++)
@@ -98,9 +94,8 @@ static void a_leading_zero_never_means_octal(void **state)
     config_destroy(&conf);
 }
 
-static void a_dotted_name_joins_its_group_and_keeps_its_line(void **state)
+static void a_dotted_name_joins_its_group_and_keeps_its_line(void **)
 {
-    (void)state;
     config_t conf;
     open_well(&conf, "g.a = x\ng: { b = \"1\n\"; };\ng.c = 7; h.d = true\nh.e = 1 s");
     assert_int_equal(config_setting_length(config_root_setting(&conf)), 2);
@@ -112,9 +107,8 @@ static void a_dotted_name_joins_its_group_and_keeps_its_line(void **state)
     config_destroy(&conf);
 }
 
-static void what_is_ambiguous_is_refused_with_its_line_and_the_right_form(void **state)
+static void what_is_ambiguous_is_refused_with_its_line_and_the_right_form(void **)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"\na = [ \"x\"\n \"y\" ]", ":2: two texts have no comma"},
         {"a = ( \"x\" /* , */ \"y\" )", ":1: two texts have no comma"},
@@ -151,9 +145,8 @@ static void what_is_ambiguous_is_refused_with_its_line_and_the_right_form(void *
     }
 }
 
-static void a_path_begins_at_home_or_beside_its_file(void **state)
+static void a_path_begins_at_home_or_beside_its_file(void **)
 {
-    (void)state;
     config_t conf;
     char found[PATH_MAX];
     open_well(&conf, "a = ~/x; b = x; c = /x; d = ~root/x; e = \"$HOME/x\"");
@@ -171,9 +164,8 @@ static void a_path_begins_at_home_or_beside_its_file(void **state)
     config_destroy(&conf);
 }
 
-static void data_in_a_folder_named_tilde_is_not_left_behind(void **state)
+static void data_in_a_folder_named_tilde_is_not_left_behind(void **)
 {
-    (void)state;
     char folder[] = "/tmp/areg-conf.XXXXXX";
     char tilde[64];
     char file[64];

@@ -11,9 +11,8 @@
 
 #include <cmocka.h>
 
-static void a_failed_write_is_remembered_until_the_file_is_closed(void **state)
+static void a_failed_write_is_remembered_until_the_file_is_closed(void **)
 {
-    (void)state;
     FILE *file = fopen("/dev/full", "we");
     fputs("lost", file);
     fflush(file);
@@ -21,9 +20,8 @@ static void a_failed_write_is_remembered_until_the_file_is_closed(void **state)
     assert_true(file_close(fopen("/dev/full", "we")));
 }
 
-static void a_file_is_replaced_completely_or_not_at_all(void **state)
+static void a_file_is_replaced_completely_or_not_at_all(void **)
 {
-    (void)state;
     char folder[] = "/tmp/areg-file.XXXXXX";
     char path[64];
     char why[WHY_TEXT_BYTES];

@@ -33,9 +33,8 @@ static int check_descriptors(unsigned closed)
     return 0;
 }
 
-static void closed_ones_are_given_to_nobody_and_fail(void **state)
+static void closed_ones_are_given_to_nobody_and_fail(void **)
 {
-    (void)state;
     for (unsigned closed = 0; closed < 8; closed++) {
         const pid_t child = fork();
         assert_true(child >= 0);

@@ -11,9 +11,8 @@
 
 #define KEY "00112233445566778899aabbccddeeff00112233445566778899AABBCCDDEEFF"
 
-static void every_byte_of_a_key_survives_printing(void **state)
+static void every_byte_of_a_key_survives_printing(void **)
 {
-    (void)state;
     char text[PUBLIC_KEY_TEXT_BYTES];
     for (unsigned i = 0; i < 32 * 256; i++) {
         struct public_key key = {0};
@@ -25,9 +24,8 @@ static void every_byte_of_a_key_survives_printing(void **state)
     }
 }
 
-static void a_key_is_exactly_64_hexadecimal_digits(void **state)
+static void a_key_is_exactly_64_hexadecimal_digits(void **)
 {
-    (void)state;
     struct public_key key;
     assert_true(public_key_parse(KEY, &key));
     assert_memory_equal(key.bytes, key.bytes + 16, 16);
@@ -46,9 +44,8 @@ static bool parse(const char *text, struct seed *seed)
     return seed_parse(text, strlen(text), seed);
 }
 
-static void a_seed_is_an_address_with_or_without_a_key(void **state)
+static void a_seed_is_an_address_with_or_without_a_key(void **)
 {
-    (void)state;
     struct seed seed;
     assert_true(parse("tcp://[::1]:7600/" KEY, &seed));
     assert_string_equal(seed.address, "tcp://[::1]:7600");
@@ -59,9 +56,8 @@ static void a_seed_is_an_address_with_or_without_a_key(void **state)
     assert_false(seed.has_key);
 }
 
-static void a_damaged_key_never_makes_an_open_seed(void **state)
+static void a_damaged_key_never_makes_an_open_seed(void **)
 {
-    (void)state;
     struct seed seed;
     const char whole[] = "tcp://a:1/" KEY;
     for (size_t bytes = strlen("tcp://a:1/"); bytes < strlen(whole); bytes++)
@@ -76,9 +72,8 @@ static void a_damaged_key_never_makes_an_open_seed(void **state)
     assert_false(parse("", &seed));
 }
 
-static void a_host_name_as_long_as_a_key_is_no_key(void **state)
+static void a_host_name_as_long_as_a_key_is_no_key(void **)
 {
-    (void)state;
     struct seed seed;
     char text[128];
     for (int name_bytes = 55; name_bytes <= 63; name_bytes++) {
@@ -88,9 +83,8 @@ static void a_host_name_as_long_as_a_key_is_no_key(void **state)
     }
 }
 
-static void an_address_that_is_too_long_is_refused_before_it_is_copied(void **state)
+static void an_address_that_is_too_long_is_refused_before_it_is_copied(void **)
 {
-    (void)state;
     struct seed seed;
     char text[ADDRESS_BYTES_MAX + 1];
     memset(text, 'a', sizeof text);
@@ -101,9 +95,8 @@ static void an_address_that_is_too_long_is_refused_before_it_is_copied(void **st
     assert_true(parse(longest, &seed));
 }
 
-static void only_the_roles_of_keys_are_parsed(void **state)
+static void only_the_roles_of_keys_are_parsed(void **)
 {
-    (void)state;
     static const char *const others[] = {"", "open", "rea", "reader", "read ", "\022ead"};
     enum role role;
     for (enum role one = ROLE_READ; one <= ROLE_HOST; one++) {
@@ -118,9 +111,8 @@ static void only_the_roles_of_keys_are_parsed(void **state)
         assert_false(role_parse(others[i], &role));
 }
 
-static void grants_differ_by_role_and_by_the_prefixes_in_use(void **state)
+static void grants_differ_by_role_and_by_the_prefixes_in_use(void **)
 {
-    (void)state;
     const struct grant grant = {ROLE_READ, 1, {"a"}};
     assert_true(grant_equal(&grant, &(struct grant){ROLE_READ, 1, {"a", "unused"}}));
     assert_false(grant_equal(&grant, &(struct grant){ROLE_WRITE, 1, {"a"}}));
@@ -137,9 +129,8 @@ static void grants_differ_by_role_and_by_the_prefixes_in_use(void **state)
     }
 }
 
-static void every_denial_has_a_sentence_of_its_own(void **state)
+static void every_denial_has_a_sentence_of_its_own(void **)
 {
-    (void)state;
     for (int a = DENIAL_NONE; a <= DENIAL_MAX; a++)
         for (int b = DENIAL_NONE; b < a; b++)
             assert_string_not_equal(denial_sentence((enum denial)a), denial_sentence((enum denial)b));

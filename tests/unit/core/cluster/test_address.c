@@ -19,9 +19,8 @@ static void assert_scope(const char *host, enum address_scope scope)
         fail_msg("%s: %d", address, address_scope(address));
 }
 
-static void every_spelling_of_the_unspecified_address_is_found(void **state)
+static void every_spelling_of_the_unspecified_address_is_found(void **)
 {
-    (void)state;
     static const char *const hosts[] = {"0.0.0.0",
                                         "0",
                                         "0.0",
@@ -43,9 +42,8 @@ static void every_spelling_of_the_unspecified_address_is_found(void **state)
         assert_scope(hosts[i], ADDRESS_UNSPECIFIED);
 }
 
-static void loopback_addresses_and_their_names_are_found(void **state)
+static void loopback_addresses_and_their_names_are_found(void **)
 {
-    (void)state;
     static const char *const hosts[] = {"127.0.0.1",  "127.1",      "127.255.255.254", "0x7f.0.0.1",
                                         "2130706433", "[::1]",      "[0:0::0:1]",      "[::ffff:127.0.0.1]",
                                         "localhost",  "LocalHost.", "s1.localhost",    "ip6-localhost"};
@@ -53,9 +51,8 @@ static void loopback_addresses_and_their_names_are_found(void **state)
         assert_scope(hosts[i], ADDRESS_LOOPBACK);
 }
 
-static void all_else_may_be_anywhere(void **state)
+static void all_else_may_be_anywhere(void **)
 {
-    (void)state;
     static const char *const hosts[] = {"10.0.0.1",
                                         "0.0.0.1",
                                         "1.0",
@@ -86,9 +83,8 @@ static void all_else_may_be_anywhere(void **state)
         assert_scope(hosts[i], ADDRESS_ANYWHERE);
 }
 
-static void an_impossible_address_is_explained(void **state)
+static void an_impossible_address_is_explained(void **)
 {
-    (void)state;
     static const char *const possible[] = {"tcp://h-1.example.:65535", "tcp://0.0.0.0:1",        "tcp://127.1:1",
                                            "tcp://10.000.000.007:1",   "tcp://[fe80::1%eth0]:1", "tcp://3com:1"};
     static const char *const cases[][2] = {

@@ -58,9 +58,8 @@ static void check_laws(struct allow_list **lists, unsigned count)
     }
 }
 
-static void merging_records_of_one_key_is_commutative_associative_and_idempotent(void **state)
+static void merging_records_of_one_key_is_commutative_associative_and_idempotent(void **)
 {
-    (void)state;
     static const struct grant grants[8] = {
         {.role = ROLE_READ},        {ROLE_READ, 1, {"a"}}, {ROLE_READ, 1, {"b"}}, {ROLE_READ, 2, {"a", "b"}},
         {ROLE_READ, 2, {"a", "c"}}, {.role = ROLE_WRITE},  {.role = ROLE_ADMIN},  {.role = ROLE_HOST}};
@@ -73,9 +72,8 @@ static void merging_records_of_one_key_is_commutative_associative_and_idempotent
     check_laws(lists, SMALL_COUNT_MAX);
 }
 
-static void merging_lists_is_commutative_associative_and_idempotent(void **state)
+static void merging_lists_is_commutative_associative_and_idempotent(void **)
 {
-    (void)state;
     struct allow_list *lists[SMALL_COUNT_MAX];
     for (unsigned i = 0; i < SMALL_COUNT_MAX; i++) {
         struct allow_record records[2];
@@ -101,9 +99,8 @@ static void assert_wins(struct allow_record winner, struct allow_record loser)
     allow_unref(list);
 }
 
-static void the_larger_version_wins_and_then_the_safer_record(void **state)
+static void the_larger_version_wins_and_then_the_safer_record(void **)
 {
-    (void)state;
     const struct allow_record reader = {.grant.role = ROLE_READ, .version = 1};
     const struct allow_record admin = {.grant.role = ROLE_ADMIN, .version = 1};
     const struct allow_record removed = {.grant.role = ROLE_ADMIN, .is_removed = true, .version = 1};
@@ -129,9 +126,8 @@ static const struct allow_record samples[] = {
     {.key = {{3}}, .name = "s1", .grant.role = ROLE_HOST},
 };
 
-static void clients_see_only_hosts_also_removed_ones(void **state)
+static void clients_see_only_hosts_also_removed_ones(void **)
 {
-    (void)state;
     struct allow_list *all = list_of(samples, 3, (struct allow_closing){0});
     struct allow_list *hosts;
     assert_int_equal(allow_select_hosts(&hosts, all), AREG_OK);
@@ -159,9 +155,8 @@ static bool is_accepted(const uint8_t *at, size_t bytes)
     return true;
 }
 
-static void only_canonical_bytes_are_decoded(void **state)
+static void only_canonical_bytes_are_decoded(void **)
 {
-    (void)state;
     enum { CLOSED_OFFSET = 1, FIRST_KEY_OFFSET = 14 };
     struct allow_list *list = list_of(samples, 3, (struct allow_closing){true, 4});
     const size_t bytes = list->encoded.bytes;
@@ -181,9 +176,8 @@ static void only_canonical_bytes_are_decoded(void **state)
     allow_unref(list);
 }
 
-static void invalid_records_are_refused(void **state)
+static void invalid_records_are_refused(void **)
 {
-    (void)state;
     static const struct allow_record records[] = {
         {.name = "", .grant.role = ROLE_READ},
         {.name = "a b", .grant.role = ROLE_READ},
@@ -200,9 +194,8 @@ static void invalid_records_are_refused(void **state)
     assert_int_equal(allow_create(&list, NULL, 0, (struct allow_closing){.version = UINT64_MAX}), AREG_EINVAL);
 }
 
-static void only_readers_and_writers_have_prefixes_and_none_is_empty(void **state)
+static void only_readers_and_writers_have_prefixes_and_none_is_empty(void **)
 {
-    (void)state;
     for (enum role role = ROLE_READ; role <= ROLE_HOST; role++) {
         for (unsigned empty = 0; empty <= GRANT_PREFIX_COUNT_MAX; empty++) {
             struct allow_record record = {
@@ -224,9 +217,8 @@ static void only_readers_and_writers_have_prefixes_and_none_is_empty(void **stat
     }
 }
 
-static void a_key_that_differs_in_one_byte_is_another_key(void **state)
+static void a_key_that_differs_in_one_byte_is_another_key(void **)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof(struct public_key); i++) {
         struct allow_record records[2] = {{.name = "a", .grant.role = ROLE_ADMIN},
                                           {.name = "a", .grant.role = ROLE_READ}};
@@ -242,9 +234,8 @@ static void a_key_that_differs_in_one_byte_is_another_key(void **state)
     }
 }
 
-static void the_later_closing_counts_and_at_equal_versions_the_closed_one(void **state)
+static void the_later_closing_counts_and_at_equal_versions_the_closed_one(void **)
 {
-    (void)state;
     struct allow_list *closed = list_of(NULL, 0, (struct allow_closing){true, 7});
     for (uint64_t version = 6; version <= 8; version++) {
         struct allow_list *open = list_of(NULL, 0, (struct allow_closing){false, version});
@@ -257,9 +248,8 @@ static void the_later_closing_counts_and_at_equal_versions_the_closed_one(void *
     allow_unref(closed);
 }
 
-static void clients_see_no_admin_and_each_record_counts_for_the_next_version(void **state)
+static void clients_see_no_admin_and_each_record_counts_for_the_next_version(void **)
 {
-    (void)state;
     for (unsigned latest = 0; latest < ROLE_HOST; latest++) {
         struct allow_record records[ROLE_HOST];
         for (uint8_t i = 0; i < ROLE_HOST; i++)
@@ -279,9 +269,8 @@ static void clients_see_no_admin_and_each_record_counts_for_the_next_version(voi
     }
 }
 
-static void a_list_stays_until_its_last_reference_is_dropped(void **state)
+static void a_list_stays_until_its_last_reference_is_dropped(void **)
 {
-    (void)state;
     struct allow_list *list = list_of(samples, 3, (struct allow_closing){0});
     assert_null(allow_ref(NULL));
     assert_ptr_equal(allow_ref(list), list);
@@ -291,9 +280,8 @@ static void a_list_stays_until_its_last_reference_is_dropped(void **state)
     allow_unref(list);
 }
 
-static void a_full_list_takes_no_new_key_but_still_removals(void **state)
+static void a_full_list_takes_no_new_key_but_still_removals(void **)
 {
-    (void)state;
     struct allow_record *records = calloc(ALLOW_RECORD_COUNT_MAX + 1, sizeof *records);
     for (unsigned i = 0; i <= ALLOW_RECORD_COUNT_MAX; i++)
         records[i] =

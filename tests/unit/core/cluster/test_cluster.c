@@ -42,9 +42,8 @@ static void settle(struct cluster *cluster)
     assert_string_equal(why, "");
 }
 
-static void settling_numbers_the_shards_through_the_pools(void **state)
+static void settling_numbers_the_shards_through_the_pools(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     assert_int_equal(cluster.pools[0].shard_first, 0);
@@ -149,9 +148,8 @@ static void pool_twice_on_a_host(struct cluster *cluster)
     cluster->pools[1].member_hosts[2] = 0;
 }
 
-static void each_kind_of_mistake_is_named_with_its_host_or_pool(void **state)
+static void each_kind_of_mistake_is_named_with_its_host_or_pool(void **)
 {
-    (void)state;
     static const struct {
         change_fn *change;
         const char *names; /* the subject of the message */
@@ -191,9 +189,8 @@ static void each_kind_of_mistake_is_named_with_its_host_or_pool(void **state)
     }
 }
 
-static void the_longest_explanation_is_not_cut(void **state)
+static void the_longest_explanation_is_not_cut(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     memset(cluster.hosts[1].id.text, 'h', HOST_ID_BYTES_MAX);
     memset(cluster.hosts[1].address, 'a', ADDRESS_BYTES_MAX);
@@ -239,9 +236,8 @@ static size_t encode(const struct cluster *cluster, uint8_t *to)
 static uint8_t encoded[CLUSTER_ENCODED_BYTES_MAX + 1];
 static struct cluster decoded;
 
-static void a_cluster_decodes_to_what_was_encoded(void **state)
+static void a_cluster_decodes_to_what_was_encoded(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     const size_t bytes = encode(&cluster, encoded);
@@ -256,9 +252,8 @@ static void a_cluster_decodes_to_what_was_encoded(void **state)
     assert_string_equal(config_id_print(cluster.digest, text), "e19aed5d71a34efcdfa02e4f0beffe74");
 }
 
-static void the_largest_cluster_fits_the_room_that_is_promised(void **state)
+static void the_largest_cluster_fits_the_room_that_is_promised(void **)
 {
-    (void)state;
     static struct cluster cluster;
     memset(cluster.name, 'c', CLUSTER_NAME_BYTES_MAX);
     cluster.host_count = HOST_COUNT_MAX;
@@ -297,9 +292,8 @@ static void the_largest_cluster_fits_the_room_that_is_promised(void **state)
     assert_true(host_id_equal(&config.members[0].id, &cluster.hosts[255].id));
 }
 
-static void a_cut_or_prolonged_encoding_is_refused(void **state)
+static void a_cut_or_prolonged_encoding_is_refused(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     const size_t bytes = encode(&cluster, encoded);
@@ -314,9 +308,8 @@ static void a_cut_or_prolonged_encoding_is_refused(void **state)
     assert_int_equal(cluster_decode(slice_borrow(encoded, sizeof encoded), &decoded), AREG_EINVAL);
 }
 
-static void every_changed_byte_is_refused_or_changes_the_digest(void **state)
+static void every_changed_byte_is_refused_or_changes_the_digest(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     const size_t bytes = encode(&cluster, encoded);
@@ -340,9 +333,8 @@ static int64_t shard_of(const struct cluster *cluster, const char *key)
     return cluster_shard_of_key(cluster, slice_borrow(key, strlen(key)));
 }
 
-static void the_longest_matching_prefix_takes_the_key(void **state)
+static void the_longest_matching_prefix_takes_the_key(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     cluster.pool_count = 4;
     for (unsigned i = 0; i < 4; i++) {
@@ -367,9 +359,8 @@ static void the_longest_matching_prefix_takes_the_key(void **state)
     assert_int_equal(shard_of(&cluster, "A/"), -1);
 }
 
-static void the_keys_of_a_pool_spread_over_its_shards_alone(void **state)
+static void the_keys_of_a_pool_spread_over_its_shards_alone(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     struct random_source random = test_random();
@@ -389,9 +380,8 @@ static void the_keys_of_a_pool_spread_over_its_shards_alone(void **state)
         assert_in_range(count_of[shard], 700, 1400); /* about 1000; one-byte keys are all "k" */
 }
 
-static void a_pool_may_hold_keys_below_and_above_its_prefix_and_no_others(void **state)
+static void a_pool_may_hold_keys_below_and_above_its_prefix_and_no_others(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     static const char *const yes[] = {"", "m", "meta/", "meta/x"};
@@ -407,9 +397,8 @@ static void a_pool_may_hold_keys_below_and_above_its_prefix_and_no_others(void *
     }
 }
 
-static void c0_of_every_shard_follows_from_genesis(void **state)
+static void c0_of_every_shard_follows_from_genesis(void **)
 {
-    (void)state;
     struct cluster cluster = sample();
     settle(&cluster);
     struct config configs[5];
@@ -447,9 +436,8 @@ static void c0_of_every_shard_follows_from_genesis(void **state)
     assert_false(config_id_equal(config.id, configs[0].id));
 }
 
-static void a_host_is_found_by_its_id_alone(void **state)
+static void a_host_is_found_by_its_id_alone(void **)
 {
-    (void)state;
     const struct cluster cluster = sample();
     for (unsigned i = 0; i < cluster.host_count; i++)
         assert_int_equal(cluster_host_index(&cluster, &cluster.hosts[i].id), i);
@@ -457,9 +445,8 @@ static void a_host_is_found_by_its_id_alone(void **state)
     assert_int_equal(cluster_host_index(&cluster, &other), -1);
 }
 
-static void a_cluster_is_born_only_with_addresses_that_somebody_can_connect_to(void **state)
+static void a_cluster_is_born_only_with_addresses_that_somebody_can_connect_to(void **)
 {
-    (void)state;
     char why[CLUSTER_WHY_BYTES];
     struct cluster cluster = sample();
     assert_int_equal(cluster_validate_addresses(&cluster, why), AREG_OK);

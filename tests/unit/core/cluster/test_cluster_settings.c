@@ -24,9 +24,8 @@ static struct cluster_settings filled(unsigned first)
     return settings;
 }
 
-static void an_edit_changes_one_field_and_carries_along_the_unknown_ones(void **state)
+static void an_edit_changes_one_field_and_carries_along_the_unknown_ones(void **)
 {
-    (void)state;
     struct cluster_settings before = filled(0);
     struct cluster_settings after = filled(2);
     char text[SETTINGS_CHANGE_TEXT_BYTES];
@@ -48,9 +47,8 @@ static void an_edit_changes_one_field_and_carries_along_the_unknown_ones(void **
     cluster_settings_fini(&after);
 }
 
-static void only_the_whole_encoding_is_accepted(void **state)
+static void only_the_whole_encoding_is_accepted(void **)
 {
-    (void)state;
     struct cluster_settings settings = filled(0);
     struct cluster_settings decoded;
     struct slice encoded = cluster_settings_encode(&settings);
@@ -65,9 +63,8 @@ static void only_the_whole_encoding_is_accepted(void **state)
     cluster_settings_fini(&settings);
 }
 
-static void the_largest_settings_fit_a_hosts_store(void **state)
+static void the_largest_settings_fit_a_hosts_store(void **)
 {
-    (void)state;
     struct cluster_settings settings = {0};
     struct settings_field field = {.scope = SCOPE_CLUSTER};
     enum areg_error error = AREG_OK;

@@ -12,9 +12,8 @@ enum { CODE_TRY_BYTES = 64 };
 
 /* ---------------------------------------------------------------- roles of members */
 
-static void every_possible_code_prints_and_parses_back(void **state)
+static void every_possible_code_prints_and_parses_back(void **)
 {
-    (void)state;
     for (unsigned n = 0; n <= MEMBER_COUNT_MAX + 2; n++)
         for (unsigned k = 0; k <= n + 2; k++) {
             char text[CODE_TRY_BYTES];
@@ -46,9 +45,8 @@ static void every_possible_code_prints_and_parses_back(void **state)
     }
 }
 
-static void every_possible_number_of_directories_and_replicas_prints_and_parses_back(void **state)
+static void every_possible_number_of_directories_and_replicas_prints_and_parses_back(void **)
 {
-    (void)state;
     for (unsigned d = 0; d <= MEMBER_COUNT_MAX + 1; d++)
         for (unsigned r = 0; r <= MEMBER_COUNT_MAX + 1; r++) {
             char text[CODE_TRY_BYTES];
@@ -66,9 +64,8 @@ static void every_possible_number_of_directories_and_replicas_prints_and_parses_
         }
 }
 
-static void every_possible_grid_prints_and_parses_back(void **state)
+static void every_possible_grid_prints_and_parses_back(void **)
 {
-    (void)state;
     for (unsigned rows = 0; rows <= MEMBER_COUNT_MAX + 1; rows++)
         for (unsigned columns = 0; columns <= MEMBER_COUNT_MAX + 1; columns++) {
             char text[CODE_TRY_BYTES];
@@ -107,9 +104,8 @@ static bool suffices(struct code code, unsigned members)
     return 2 * members_in(members, 0, d) > d && 2 * members_in(members, d, code.n) > code.n - d;
 }
 
-static void a_set_of_members_is_a_quorum_if_it_has_enough_of_each_kind(void **state)
+static void a_set_of_members_is_a_quorum_if_it_has_enough_of_each_kind(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < sizeof roles_codes / sizeof roles_codes[0]; i++) {
         struct code code;
         assert_int_equal(code_parse(roles_codes[i], &code), AREG_OK);
@@ -126,9 +122,8 @@ static void a_set_of_members_is_a_quorum_if_it_has_enough_of_each_kind(void **st
     }
 }
 
-static void fragments_are_the_same_for_one_k_at_one_position_or_as_whole_copies(void **state)
+static void fragments_are_the_same_for_one_k_at_one_position_or_as_whole_copies(void **)
 {
-    (void)state;
     enum { COUNT = sizeof roles_codes / sizeof roles_codes[0] };
     struct code codes[COUNT];
     for (unsigned i = 0; i < COUNT; i++)
@@ -152,9 +147,8 @@ static void fragments_are_the_same_for_one_k_at_one_position_or_as_whole_copies(
 
 /* ---------------------------------------------------------------- invalid codes */
 
-static void whatever_else_is_no_code_and_changes_nothing(void **state)
+static void whatever_else_is_no_code_and_changes_nothing(void **)
 {
-    (void)state;
     static const char *const invalid[] = {"",
                                           "rs",
                                           "rs:",
@@ -212,9 +206,8 @@ static void whatever_else_is_no_code_and_changes_nothing(void **state)
     }
 }
 
-static void only_codes_of_known_kinds_and_numbers_are_possible(void **state)
+static void only_codes_of_known_kinds_and_numbers_are_possible(void **)
 {
-    (void)state;
     for (unsigned dap = 0; dap < 256; dap++)
         for (unsigned n = 0; n < 256; n++)
             for (unsigned k = 0; k < 256; k += k < 34 ? 1 : 13) {
@@ -261,18 +254,16 @@ static void quorums_meet(struct code code, unsigned a)
     }
 }
 
-static void quorums_of_every_code_meet_as_the_protocol_needs_it(void **state)
+static void quorums_of_every_code_meet_as_the_protocol_needs_it(void **)
 {
-    (void)state;
     struct code code;
     for (unsigned i = 0; take_sample(i, &code); i++)
         for (unsigned members = 0; members < 1u << code.n; members++)
             quorums_meet(code, members);
 }
 
-static void more_members_are_no_less_a_quorum_and_few_are_enough(void **state)
+static void more_members_are_no_less_a_quorum_and_few_are_enough(void **)
 {
-    (void)state;
     struct code code;
     for (unsigned i = 0; take_sample(i, &code); i++)
         for (enum quorum quorum = 0; quorum < QUORUM_COUNT; quorum++)
@@ -288,9 +279,8 @@ static void more_members_are_no_less_a_quorum_and_few_are_enough(void **state)
             }
 }
 
-static void spare_members_are_those_that_may_go_whichever_they_are(void **state)
+static void spare_members_are_those_that_may_go_whichever_they_are(void **)
 {
-    (void)state;
     struct code code;
     for (unsigned i = 0; take_sample(i, &code); i++)
         for (unsigned members = 0; members < 1u << code.n; members++) {
@@ -303,9 +293,8 @@ static void spare_members_are_those_that_may_go_whichever_they_are(void **state)
         }
 }
 
-static void every_code_has_one_like_it_for_any_number_of_members(void **state)
+static void every_code_has_one_like_it_for_any_number_of_members(void **)
 {
-    (void)state;
     struct code code;
     for (unsigned i = 0; take_sample(i, &code); i++)
         for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++) {
@@ -315,9 +304,8 @@ static void every_code_has_one_like_it_for_any_number_of_members(void **state)
         }
 }
 
-static void plain_codes_are_copies_for_k_of_one_and_reed_solomon_otherwise(void **state)
+static void plain_codes_are_copies_for_k_of_one_and_reed_solomon_otherwise(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++)
         for (unsigned k = 1; k <= n; k++) {
             const struct code code = code_plain(n, k);
@@ -326,9 +314,8 @@ static void plain_codes_are_copies_for_k_of_one_and_reed_solomon_otherwise(void 
         }
 }
 
-static void every_kind_of_code_is_named_in_help(void **state)
+static void every_kind_of_code_is_named_in_help(void **)
 {
-    (void)state;
     struct code code;
     for (unsigned i = 0; take_sample(i, &code); i++) {
         char name[CODE_TEXT_BYTES];

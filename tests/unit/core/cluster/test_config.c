@@ -12,9 +12,8 @@
 
 /* ---------------------------------------------------------------- names and addresses */
 
-static void a_name_is_letters_digits_and_three_marks_and_begins_like_a_word(void **state)
+static void a_name_is_letters_digits_and_three_marks_and_begins_like_a_word(void **)
 {
-    (void)state;
     for (unsigned first = 1; first < 256; first++) {
         const char one[] = {(char)first, 0};
         const char two[] = {'a', (char)first, 0};
@@ -26,9 +25,8 @@ static void a_name_is_letters_digits_and_three_marks_and_begins_like_a_word(void
     }
 }
 
-static void a_host_id_has_1_to_32_bytes_and_zeroes_behind_them(void **state)
+static void a_host_id_has_1_to_32_bytes_and_zeroes_behind_them(void **)
 {
-    (void)state;
     char text[HOST_ID_BYTES_MAX + 2] = {0};
     for (unsigned bytes = 0; bytes <= HOST_ID_BYTES_MAX + 1; bytes++) {
         memset(text, 'h', bytes);
@@ -44,9 +42,8 @@ static void a_host_id_has_1_to_32_bytes_and_zeroes_behind_them(void **state)
     }
 }
 
-static void only_addresses_with_a_scheme_a_host_and_a_port_are_valid(void **state)
+static void only_addresses_with_a_scheme_a_host_and_a_port_are_valid(void **)
 {
-    (void)state;
     static const char *const valid[] = {"tcp://127.0.0.1:7601", "tcp://host:1", "tcp://a-b_c.example.org:65535",
                                         "tcp://[::1]:7600", "tcp://[fe80::1%eth0]:7600"};
     static const char *const invalid[] = {"",
@@ -184,9 +181,8 @@ static void assert_same_config(const struct config *a, const struct config *b)
     assert_string_equal(a->reason, b->reason);
 }
 
-static void a_configuration_decodes_to_what_was_encoded(void **state)
+static void a_configuration_decodes_to_what_was_encoded(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 2000; round++) {
         struct config config = draw_config(&random);
@@ -201,9 +197,8 @@ static void a_configuration_decodes_to_what_was_encoded(void **state)
     }
 }
 
-static void the_largest_configuration_fits_the_room_that_is_promised(void **state)
+static void the_largest_configuration_fits_the_room_that_is_promised(void **)
 {
-    (void)state;
     struct config config = {.code = {.dap = DAP_TREAS, .n = 32, .k = 20}, .delta = DELTA_MAX, .member_count = 32};
     memset(config.author, 'a', HOST_ID_BYTES_MAX);
     memset(config.reason, 'r', REASON_BYTES_MAX);
@@ -222,9 +217,8 @@ static void the_largest_configuration_fits_the_room_that_is_promised(void **stat
     assert_same_config(&decoded, &config);
 }
 
-static void the_encoding_and_the_id_are_those_of_all_other_versions(void **state)
+static void the_encoding_and_the_id_are_those_of_all_other_versions(void **)
 {
-    (void)state;
     /* Computed by an independent encoder; a change here is a change of the format, which needs a new number. */
     struct config config = sample();
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
@@ -234,9 +228,8 @@ static void the_encoding_and_the_id_are_those_of_all_other_versions(void **state
     assert_int_equal(strlen(text), CONFIG_ID_TEXT_BYTES - 1);
 }
 
-static void a_cut_or_prolonged_encoding_is_refused(void **state)
+static void a_cut_or_prolonged_encoding_is_refused(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 5; round++) {
         struct config config = round ? draw_config(&random) : sample();
@@ -254,9 +247,8 @@ static void a_cut_or_prolonged_encoding_is_refused(void **state)
     }
 }
 
-static void every_changed_byte_is_refused_or_changes_the_id(void **state)
+static void every_changed_byte_is_refused_or_changes_the_id(void **)
 {
-    (void)state;
     struct config config = sample();
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
     const size_t bytes = config_encode(&config, encoded, sizeof encoded);
@@ -278,9 +270,8 @@ static void every_changed_byte_is_refused_or_changes_the_id(void **state)
     assert_true(accepted_count > 1000);
 }
 
-static void configurations_that_differ_in_any_field_have_different_ids(void **state)
+static void configurations_that_differ_in_any_field_have_different_ids(void **)
 {
-    (void)state;
     struct config variants[16];
     unsigned count = 0;
     variants[count++] = sample();
@@ -312,9 +303,8 @@ static void configurations_that_differ_in_any_field_have_different_ids(void **st
             assert_false(config_id_equal(id_of(variants[i]), id_of(variants[j])));
 }
 
-static void the_id_is_the_digest_of_the_encoding_and_ignores_the_old_one(void **state)
+static void the_id_is_the_digest_of_the_encoding_and_ignores_the_old_one(void **)
 {
-    (void)state;
     struct config config = sample();
     const struct config_id id = id_of(config);
     memset(config.id.bytes, 0xEE, sizeof config.id.bytes);
@@ -327,9 +317,8 @@ static void the_id_is_the_digest_of_the_encoding_and_ignores_the_old_one(void **
 }
 
 /* Encodings that our own encoder would refuse to make, so they are made by changing bytes of one that it does. */
-static void impossible_configurations_are_refused(void **state)
+static void impossible_configurations_are_refused(void **)
 {
-    (void)state;
     enum { AT_FORMAT = 0, AT_DAP = 41, AT_N = 42, AT_K = 43, AT_DELTA = 44, AT_ID = 48, AT_ADDRESS = 52 };
     static const struct {
         size_t at;
@@ -352,9 +341,8 @@ static void impossible_configurations_are_refused(void **state)
     }
 }
 
-static void random_bytes_are_refused(void **state)
+static void random_bytes_are_refused(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 20000; round++) {
         uint8_t bytes[400];
@@ -366,9 +354,8 @@ static void random_bytes_are_refused(void **state)
     }
 }
 
-static void a_member_is_found_by_its_id_alone(void **state)
+static void a_member_is_found_by_its_id_alone(void **)
 {
-    (void)state;
     const struct config config = sample();
     for (unsigned i = 0; i < config.member_count; i++)
         assert_int_equal(config_member_index(&config, &config.members[i].id), i);

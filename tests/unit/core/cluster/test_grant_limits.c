@@ -31,9 +31,8 @@ static bool is_accepted(const struct grant_limits *limits)
     return true;
 }
 
-static void up_to_eight_limits_come_back_as_they_were(void **state)
+static void up_to_eight_limits_come_back_as_they_were(void **)
 {
-    (void)state;
     struct grant_limits limits = {
         .pools = {"a", "ab", "c", "d.1", "e-", "f_", "G", "h"},
         .prefixes = {"a/", "\377key:b", "\377pool:", "\377pool:a b", "pool:a", "\377pool", "key:", "\377"}};
@@ -42,9 +41,8 @@ static void up_to_eight_limits_come_back_as_they_were(void **state)
             assert_int_equal(is_accepted(&limits), limits.pool_count + limits.prefix_count <= GRANT_PREFIX_COUNT_MAX);
 }
 
-static void a_text_that_does_not_fit_is_refused_and_never_cut(void **state)
+static void a_text_that_does_not_fit_is_refused_and_never_cut(void **)
 {
-    (void)state;
     char text[GRANT_PREFIX_BYTES_MAX + 3] = "";
     for (size_t bytes = 1; bytes < sizeof text; bytes++) {
         text[bytes - 1] = 'x';
@@ -56,16 +54,14 @@ static void a_text_that_does_not_fit_is_refused_and_never_cut(void **state)
     assert_false(is_accepted(&(struct grant_limits){1, .pools = {"a/"}}));
 }
 
-static void a_prefix_never_becomes_a_pool(void **state)
+static void a_prefix_never_becomes_a_pool(void **)
 {
-    (void)state;
     assert_false(is_accepted(&(struct grant_limits){0, 2, .prefixes = {"a/", "\377pool:b"}}));
     assert_true(is_accepted(&(struct grant_limits){1, 1, {"a"}, .prefixes = {"\377pool:b"}}));
 }
 
-static void the_stored_form_is_that_of_former_releases(void **state)
+static void the_stored_form_is_that_of_former_releases(void **)
 {
-    (void)state;
     const struct grant stored = {ROLE_WRITE, 3, {"\377pool:a", "\377pool:b", "\377key:c/"}};
     const struct grant_limits limits = {2, 1, {"a", "b"}, .prefixes = {"c/"}};
     struct grant made = {.role = ROLE_WRITE};
@@ -77,9 +73,8 @@ static void the_stored_form_is_that_of_former_releases(void **state)
 }
 
 /* Release 0.3.0 sees one more prefix, and stores it like this when it changes the pools of the key. */
-static void the_denial_of_holds_is_stored_as_a_prefix_but_is_none(void **state)
+static void the_denial_of_holds_is_stored_as_a_prefix_but_is_none(void **)
 {
-    (void)state;
     const struct grant stored[] = {{ROLE_READ, 1, {"\377no-holds"}},
                                    {ROLE_READ, 2, {"c/", "\377no-holds"}},
                                    {ROLE_READ, 2, {"\377pool:a", "\377key:\377no-holds"}}};

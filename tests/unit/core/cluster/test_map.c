@@ -75,9 +75,8 @@ static void assert_refused(struct map *map, const char *words)
     map_unref(map);
 }
 
-static void a_map_decodes_whole_or_not_at_all(void **state)
+static void a_map_decodes_whole_or_not_at_all(void **)
 {
-    (void)state;
     struct map *map = sealed(sample());
     struct map *again;
     for (size_t bytes = 0; bytes < map->encoded.bytes; bytes++)
@@ -90,9 +89,8 @@ static void a_map_decodes_whole_or_not_at_all(void **state)
     map_unref(map);
 }
 
-static void a_map_at_its_limits_fits_and_one_beyond_is_refused(void **state)
+static void a_map_at_its_limits_fits_and_one_beyond_is_refused(void **)
 {
-    (void)state;
     struct map *map = sample();
     while (map->host_count < HOST_COUNT_MAX)
         add_host(map);
@@ -104,9 +102,8 @@ static void a_map_at_its_limits_fits_and_one_beyond_is_refused(void **state)
     map_unref(map);
 }
 
-static void two_pools_cannot_share_a_name_or_a_number(void **state)
+static void two_pools_cannot_share_a_name_or_a_number(void **)
 {
-    (void)state;
     struct map *map = sample();
     add_pool(map, "videos", POOL_SHARD_SPAN, 1, code_plain(1, 1));
     assert_refused(map, "listed twice");
@@ -118,9 +115,8 @@ static void two_pools_cannot_share_a_name_or_a_number(void **state)
     assert_refused(map, "invalid shards");
 }
 
-static void a_pool_is_dropped_only_if_its_number_was_given_out(void **state)
+static void a_pool_is_dropped_only_if_its_number_was_given_out(void **)
 {
-    (void)state;
     struct map *map = sample();
     assert_true(map_has_dropped(map, POOL_SHARD_SPAN));
     assert_false(map_has_dropped(map, VIDEOS) || map_has_dropped(map, VIDEOS + POOL_SHARD_SPAN));
@@ -130,9 +126,8 @@ static void a_pool_is_dropped_only_if_its_number_was_given_out(void **state)
     map_unref(map);
 }
 
-static void removing_a_host_leaves_the_wanted_configurations_as_they_are(void **state)
+static void removing_a_host_leaves_the_wanted_configurations_as_they_are(void **)
 {
-    (void)state;
     struct map *map = sample();
     struct config config;
     assert_false(map_wanted_config(map, 0, &config));
@@ -170,9 +165,8 @@ static struct map *recode_like_old_release(const struct map *map, const struct m
     return recoded;
 }
 
-static void an_ec_pool_is_encoded_as_repl_and_survives_an_edit_by_the_former_release(void **state)
+static void an_ec_pool_is_encoded_as_repl_and_survives_an_edit_by_the_former_release(void **)
 {
-    (void)state;
     struct map *maps[] = {sample_with(code_handing_off(3, 2), 9), sample_with(code_plain(3, 1), 9),
                           sample_with(code_plain(3, 2), 9)};
     unsigned difference_count = 0;

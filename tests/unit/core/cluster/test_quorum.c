@@ -38,9 +38,8 @@ static unsigned shared_by_any_two(unsigned n, unsigned set_count)
     return fewest;
 }
 
-static void any_two_majorities_share_a_member_and_no_fewer_would_do(void **state)
+static void any_two_majorities_share_a_member_and_no_fewer_would_do(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= ENUMERATED_MAX; n++) {
         const unsigned q = quorum_majority(n);
         assert_in_range(q, 1, n);
@@ -49,9 +48,8 @@ static void any_two_majorities_share_a_member_and_no_fewer_would_do(void **state
     }
 }
 
-static void any_two_coded_quorums_share_k_members_and_no_fewer_would_do(void **state)
+static void any_two_coded_quorums_share_k_members_and_no_fewer_would_do(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= ENUMERATED_MAX; n++) {
         unsigned shared[ENUMERATED_MAX + 1];
         for (unsigned count = 0; count <= n; count++)
@@ -65,32 +63,28 @@ static void any_two_coded_quorums_share_k_members_and_no_fewer_would_do(void **s
     }
 }
 
-static void every_coded_quorum_meets_every_majority(void **state)
+static void every_coded_quorum_meets_every_majority(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++)
         for (unsigned k = 1; k <= n; k++)
             assert_true(quorum_coded(n, k) + quorum_majority(n) > n);
 }
 
-static void a_coded_quorum_of_whole_copies_is_a_majority(void **state)
+static void a_coded_quorum_of_whole_copies_is_a_majority(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++)
         assert_int_equal(quorum_coded(n, 1), quorum_majority(n));
 }
 
-static void a_coded_quorum_leaves_half_of_the_parity_to_fail(void **state)
+static void a_coded_quorum_leaves_half_of_the_parity_to_fail(void **)
 {
-    (void)state;
     for (unsigned n = 1; n <= MEMBER_COUNT_MAX; n++)
         for (unsigned k = 1; k <= n; k++)
             assert_int_equal(n - quorum_coded(n, k), (n - k) / 2);
 }
 
-static void the_first_members_are_those_below_the_count(void **state)
+static void the_first_members_are_those_below_the_count(void **)
 {
-    (void)state;
     for (unsigned count = 0; count <= MEMBER_COUNT_MAX; count++) {
         const struct voters voters = voters_all(count);
         assert_int_equal(voters_count(voters), count);
@@ -99,9 +93,8 @@ static void the_first_members_are_those_below_the_count(void **state)
     }
 }
 
-static void a_member_that_votes_twice_counts_once(void **state)
+static void a_member_that_votes_twice_counts_once(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < MEMBER_COUNT_MAX; i++) {
         struct voters voters = {0};
         voters_add(&voters, i);
@@ -129,9 +122,8 @@ static void assert_same(struct voters voters, const struct twin *twin)
     assert_int_equal(voters_count(voters), count);
 }
 
-static void voters_are_a_set(void **state)
+static void voters_are_a_set(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct voters voters[2] = {{0}, {0}};
     struct twin twins[2] = {0};

@@ -15,9 +15,8 @@ static struct cluster_settings settings;
 static struct removed_host found;
 
 /* The longest record: one host, which all pools name. */
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     map = (struct map){.serial = UINT64_MAX / 2, .author = "admin", .host_count = 1, .pool_count = POOL_COUNT_MAX};
     struct map_host *host = &map.hosts[0];
     *host = (struct map_host){{"s1"}, .weight = HOST_WEIGHT_MAX, .incarnation = UINT64_MAX};
@@ -29,9 +28,8 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     cluster_settings_fini(&settings);
     return 0;
 }
@@ -56,9 +54,8 @@ static struct settings_field field_of_s1(enum settings_field_id id)
     return cluster_settings_get(&settings, id, &owner);
 }
 
-static void a_record_keeps_all_and_counts_only_once_the_map_has_the_removal(void **state)
+static void a_record_keeps_all_and_counts_only_once_the_map_has_the_removal(void **)
 {
-    (void)state;
     const struct map_host *host = &map.hosts[0];
     record(true);
     assert_false(removed_host_find(&settings, &map, &host->id, &found));
@@ -72,9 +69,8 @@ static void a_record_keeps_all_and_counts_only_once_the_map_has_the_removal(void
     assert_int_equal(found.pools[POOL_COUNT_MAX - 1], map.pools[POOL_COUNT_MAX - 1].pool.shard_first);
 }
 
-static void a_removal_is_the_admins_if_an_admin_has_tried_it_on_the_same_map_or_repeated_it(void **state)
+static void a_removal_is_the_admins_if_an_admin_has_tried_it_on_the_same_map_or_repeated_it(void **)
 {
-    (void)state;
     for (unsigned admin_turn = 0; admin_turn < 2; admin_turn++, map.serial++) {
         record(admin_turn != 0);
         record(admin_turn != 1);
@@ -88,17 +84,15 @@ static void a_removal_is_the_admins_if_an_admin_has_tried_it_on_the_same_map_or_
     assert_true(counts_without_the_host("s1") && !found.is_automatic && found.host.weight == HOST_WEIGHT_MAX);
 }
 
-static void weights_that_no_admin_has_set_are_not_kept(void **state)
+static void weights_that_no_admin_has_set_are_not_kept(void **)
 {
-    (void)state;
     map.author[0] = 0;
     record(false);
     assert_true(counts_without_the_host("s1") && found.host.weight == 0);
 }
 
-static void the_oldest_record_of_an_admin_makes_room(void **state)
+static void the_oldest_record_of_an_admin_makes_room(void **)
 {
-    (void)state;
     for (unsigned i = 0; i <= REMOVED_COUNT_MAX; i++, map.serial++) {
         snprintf(map.hosts[0].id.text, sizeof map.hosts[0].id.text, "s%u", i);
         record(i == 0);
@@ -107,9 +101,8 @@ static void the_oldest_record_of_an_admin_makes_room(void **state)
     assert_false(counts_without_the_host("s1"));
 }
 
-static void the_machine_stays_with_the_record_and_the_record_until_the_host_is_back(void **state)
+static void the_machine_stays_with_the_record_and_the_record_until_the_host_is_back(void **)
 {
-    (void)state;
     struct settings_field machine = field_of_s1(FIELD_MACHINE);
     strcpy(machine.value, "m1");
     assert_int_equal(cluster_settings_put(&settings, &machine), AREG_OK);
@@ -124,9 +117,8 @@ static void the_machine_stays_with_the_record_and_the_record_until_the_host_is_b
     assert_string_equal(host_machine(&map.hosts[0], (char[ADDRESS_BYTES_MAX + 1]){0}), "m1");
 }
 
-static void unknown_words_are_skipped_and_a_malformed_record_counts_as_none(void **state)
+static void unknown_words_are_skipped_and_a_malformed_record_counts_as_none(void **)
 {
-    (void)state;
     static const char *const values[] = {"later=1 address=tcp://a:1 weight=a pools=1,x", "address=a", "weight=1",
                                          "address=tcp://a:1 weight=ffffffffff", "address=tcp://a:1 rack=\033"};
     struct settings_field field = field_of_s1(FIELD_REMOVED_HOST);

@@ -6,9 +6,8 @@
 
 #include <cmocka.h>
 
-static void an_order_comes_back_whole_and_any_damage_is_noticed(void **state)
+static void an_order_comes_back_whole_and_any_damage_is_noticed(void **)
 {
-    (void)state;
     static uint8_t room[RESCUE_ORDER_BYTES_MAX];
     const struct rescue_order order = {.attempt = UINT64_MAX - 1,
                                        .gone = {0x18},
@@ -30,9 +29,8 @@ static void an_order_comes_back_whole_and_any_damage_is_noticed(void **state)
     }
 }
 
-static void safe_survivors_meet_every_write_quorum_of_every_code(void **state)
+static void safe_survivors_meet_every_write_quorum_of_every_code(void **)
 {
-    (void)state;
     for (unsigned i = 0; code_sample(i); i++) {
         struct code code;
         assert_int_equal(code_parse(code_sample(i), &code), AREG_OK);
@@ -46,9 +44,8 @@ static void safe_survivors_meet_every_write_quorum_of_every_code(void **state)
     }
 }
 
-static void an_order_that_no_rescue_gives_is_refused(void **state)
+static void an_order_that_no_rescue_gives_is_refused(void **)
 {
-    (void)state;
     static uint8_t room[RESCUE_ORDER_BYTES_MAX];
     const struct rescue_order bad[] = {{.on_lost = (enum on_lost)(ON_LOST_OLDER + 1)},
                                        {.earlier = slice_borrow("c", 1)}};
@@ -66,18 +63,16 @@ static bool is_safe(const char *text, uint32_t survivors)
     return rescue_is_safe(code, (struct voters){survivors});
 }
 
-static void a_safe_rescue_needs_a_majority_and_k_holders(void **state)
+static void a_safe_rescue_needs_a_majority_and_k_holders(void **)
 {
-    (void)state;
     assert_true(is_safe("rs:5,3", 0x07));
     assert_false(is_safe("rs:5,4", 0x07));
     assert_false(is_safe("rs:5,2", 0x03));
     assert_false(is_safe("ldr:3,3", 0x07) || is_safe("ldr:3,3", 0x38));
 }
 
-static void the_named_members_are_found_by_their_ids(void **state)
+static void the_named_members_are_found_by_their_ids(void **)
 {
-    (void)state;
     const struct rescue rescue = {.host_count = 3, .hosts = {{"c"}, {"x"}, {"a"}, {"b"}}};
     const struct config config = {.member_count = 3, .members = {{.id = {"a"}}, {.id = {"b"}}, {.id = {"c"}}}};
     assert_int_equal(rescue_named(&rescue, &config).bits, 0x5);

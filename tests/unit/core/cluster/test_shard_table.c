@@ -27,9 +27,8 @@ static void run_steps(unsigned steps)
     shard_table_fini(&table);
 }
 
-static void slots_stay_in_place_and_in_order_through_all_short_histories(void **state)
+static void slots_stay_in_place_and_in_order_through_all_short_histories(void **)
 {
-    (void)state;
     unsigned history_count = 1;
     for (unsigned step = 0; step < STEP_COUNT; step++)
         history_count *= SHARD_COUNT;

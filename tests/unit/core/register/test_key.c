@@ -39,9 +39,8 @@ static int sign(int number)
     return (number > 0) - (number < 0);
 }
 
-static void different_keys_have_different_sorted_forms_that_fit_the_store(void **state)
+static void different_keys_have_different_sorted_forms_that_fit_the_store(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static struct key keys[KEY_COUNT];
     draw_keys(&random, keys);
@@ -57,9 +56,8 @@ static void different_keys_have_different_sorted_forms_that_fit_the_store(void *
         }
 }
 
-static void the_sorted_form_of_all_but_long_keys_is_the_key(void **state)
+static void the_sorted_form_of_all_but_long_keys_is_the_key(void **)
 {
-    (void)state;
     uint8_t at[AREG_KEY_BYTES_MAX];
     memset(at, 'k', sizeof at);
     for (size_t bytes = 0; bytes <= sizeof at; bytes++) {
@@ -70,9 +68,8 @@ static void the_sorted_form_of_all_but_long_keys_is_the_key(void **state)
     }
 }
 
-static void a_key_made_of_the_sorted_form_of_another_is_another(void **state)
+static void a_key_made_of_the_sorted_form_of_another_is_another(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     uint8_t at[AREG_KEY_BYTES_MAX];
     random_fill(&random, at, sizeof at);
@@ -82,9 +79,8 @@ static void a_key_made_of_the_sorted_form_of_another_is_another(void **state)
         assert_int_not_equal(key_compare(slice_borrow(at, sizeof at), slice_borrow(form.at, bytes)), 0);
 }
 
-static void keys_are_totally_ordered(void **state)
+static void keys_are_totally_ordered(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static struct key keys[KEY_COUNT];
     static int order[KEY_COUNT][KEY_COUNT];
@@ -102,9 +98,8 @@ static void keys_are_totally_ordered(void **state)
         }
 }
 
-static void keys_that_differ_in_their_first_448_bytes_sort_by_their_bytes(void **state)
+static void keys_that_differ_in_their_first_448_bytes_sort_by_their_bytes(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static struct key keys[KEY_COUNT];
     draw_keys(&random, keys);
@@ -126,9 +121,8 @@ static void keys_that_differ_in_their_first_448_bytes_sort_by_their_bytes(void *
         }
 }
 
-static void the_empty_key_sorts_first_and_is_no_valid_one(void **state)
+static void the_empty_key_sorts_first_and_is_no_valid_one(void **)
 {
-    (void)state;
     static const uint8_t at[AREG_KEY_BYTES_MAX + 1];
     const struct slice empty = slice_borrow(at, 0);
     assert_true(key_compare(empty, slice_borrow(at, 1)) < 0);
@@ -138,9 +132,8 @@ static void the_empty_key_sorts_first_and_is_no_valid_one(void **state)
     assert_false(key_is_valid(slice_borrow(at, AREG_KEY_BYTES_MAX + 1)));
 }
 
-static void a_key_has_all_its_beginnings_as_prefixes_and_no_others(void **state)
+static void a_key_has_all_its_beginnings_as_prefixes_and_no_others(void **)
 {
-    (void)state;
     const struct slice key = slice_borrow("meta/\0x", 7);
     for (size_t bytes = 0; bytes <= key.bytes; bytes++)
         assert_true(key_has_prefix(key, slice_borrow(key.at, bytes)));
@@ -191,9 +184,8 @@ static uint64_t sip_hash(const uint8_t *at, size_t bytes)
     return v[0] ^ v[1] ^ v[2] ^ v[3];
 }
 
-static void the_hash_of_a_key_is_siphash_everywhere(void **state)
+static void the_hash_of_a_key_is_siphash_everywhere(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     uint8_t at[AREG_KEY_BYTES_MAX];
     for (size_t bytes = 0; bytes <= sizeof at; bytes++) {
@@ -204,9 +196,8 @@ static void the_hash_of_a_key_is_siphash_everywhere(void **state)
     assert_true(key_hash((struct slice){0}) == UINT64_C(0x1e924b9d737700d7));
 }
 
-static void a_printed_key_fits_a_line_of_a_log(void **state)
+static void a_printed_key_fits_a_line_of_a_log(void **)
 {
-    (void)state;
     char text[KEY_TEXT_BYTES];
     assert_string_equal(key_print(slice_borrow("users/1", 7), text), "users/1");
     assert_string_equal(key_print(slice_borrow("a b\n\\\xff\0z", 8), text), "a\\x20b\\x0a\\x5c\\xff\\x00z");

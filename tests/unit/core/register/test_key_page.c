@@ -57,9 +57,8 @@ static void assert_same(const struct listed_key *a, const struct listed_key *b)
     assert_true(slice_equal(a->content, b->content));
 }
 
-static void a_page_lists_what_was_put_into_it_in_that_order(void **state)
+static void a_page_lists_what_was_put_into_it_in_that_order(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 100; round++) {
         struct drawn drawn[LISTED_COUNT];
@@ -81,9 +80,8 @@ static void a_page_lists_what_was_put_into_it_in_that_order(void **state)
     }
 }
 
-static void a_page_without_room_takes_no_part_of_a_key(void **state)
+static void a_page_without_room_takes_no_part_of_a_key(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct drawn drawn[LISTED_COUNT];
     for (unsigned i = 0; i < LISTED_COUNT; i++)
@@ -101,9 +99,8 @@ static void a_page_without_room_takes_no_part_of_a_key(void **state)
     }
 }
 
-static void a_page_that_is_cut_is_found_out_unless_it_ends_between_two_keys(void **state)
+static void a_page_that_is_cut_is_found_out_unless_it_ends_between_two_keys(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct drawn drawn[LISTED_COUNT];
     uint8_t page[PAGE_BYTES];
@@ -125,9 +122,8 @@ static void a_page_that_is_cut_is_found_out_unless_it_ends_between_two_keys(void
     }
 }
 
-static void a_page_with_an_impossible_key_or_flag_is_refused(void **state)
+static void a_page_with_an_impossible_key_or_flag_is_refused(void **)
 {
-    (void)state;
     uint8_t page[2 + 1 + 16 + 1] = {1, 0, 'k'};
     struct listed_key listed;
     struct bytes_reader reader = bytes_reader_on(page, sizeof page);
@@ -156,9 +152,8 @@ static enum areg_error put_and_get(const struct listed_key *listed)
     return key_page_get(&reader, &found);
 }
 
-static void only_a_value_of_a_decided_register_is_an_intent(void **state)
+static void only_a_value_of_a_decided_register_is_an_intent(void **)
 {
-    (void)state;
     struct listed_key listed = {.key = slice_borrow("k", 1), .tag = {5, 1}, .is_intent = true};
     assert_int_equal(put_and_get(&listed), AREG_EINVAL);
     listed.stored_tag = listed.tag;
@@ -167,9 +162,8 @@ static void only_a_value_of_a_decided_register_is_an_intent(void **state)
     assert_int_equal(put_and_get(&listed), AREG_EINVAL);
 }
 
-static void content_that_no_put_could_carry_is_refused(void **state)
+static void content_that_no_put_could_carry_is_refused(void **)
 {
-    (void)state;
     struct lineage lineage;
     lineage_init_root(&lineage, (struct tag){5, 1});
     const struct listed_key good = {.key = slice_borrow("k", 1),

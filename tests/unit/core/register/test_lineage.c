@@ -21,9 +21,8 @@ static void extend(struct lineage *lineage, struct tag version)
     lineage_init_child(lineage, lineage_slice(&parent), version);
 }
 
-static void each_writer_finds_its_last_version_or_learns_that_it_was_dropped(void **state)
+static void each_writer_finds_its_last_version_or_learns_that_it_was_dropped(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned writer_count = 1; writer_count <= WRITER_COUNT_MAX; writer_count++) {
         struct tag last[WRITER_COUNT_MAX] = {version_of(1, 0)};
@@ -45,16 +44,14 @@ static void each_writer_finds_its_last_version_or_learns_that_it_was_dropped(voi
     }
 }
 
-static void a_plain_entry_has_its_tag_as_its_version(void **state)
+static void a_plain_entry_has_its_tag_as_its_version(void **)
 {
-    (void)state;
     assert_true(lineage_is_valid((struct slice){0}, version_of(7, 1)));
     assert_true(tag_equal(lineage_version((struct slice){0}, version_of(7, 1)), version_of(7, 1)));
 }
 
-static void a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid(void **state)
+static void a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid(void **)
 {
-    (void)state;
     struct lineage lineage = {0};
     extend(&lineage, version_of(5, 0));
     for (size_t bytes = 1; bytes < lineage.bytes; bytes++)
@@ -66,9 +63,8 @@ static void a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid(void **st
     assert_false(lineage_is_valid(lineage_slice(&lineage), TAG_ABOVE_ALL));
 }
 
-static void attributes_belong_to_one_version(void **state)
+static void attributes_belong_to_one_version(void **)
 {
-    (void)state;
     struct lineage lineage;
     lineage_init_root(&lineage, version_of(1, 0));
     for (unsigned i = 1; i <= WRITER_COUNT_MAX; i++) {
@@ -85,9 +81,8 @@ static void attributes_belong_to_one_version(void **state)
     }
 }
 
-static void damaged_attributes_are_invalid_or_can_be_read(void **state)
+static void damaged_attributes_are_invalid_or_can_be_read(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 20000; i++) {
         struct lineage lineage;
@@ -108,9 +103,8 @@ static void damaged_attributes_are_invalid_or_can_be_read(void **state)
     }
 }
 
-static void a_brief_lineage_keeps_the_version_and_the_attributes(void **state)
+static void a_brief_lineage_keeps_the_version_and_the_attributes(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2 * WRITER_COUNT_MAX; i++) {
         const unsigned writer_count = 1 + i / 2;
         struct lineage whole = {0};

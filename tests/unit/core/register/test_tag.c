@@ -22,9 +22,8 @@ static int sign(int number)
     return (number > 0) - (number < 0);
 }
 
-static void tags_are_totally_ordered_by_z_and_then_by_writer(void **state)
+static void tags_are_totally_ordered_by_z_and_then_by_writer(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < TAG_COUNT; i++)
         for (unsigned j = 0; j < TAG_COUNT; j++) {
             assert_int_equal(sign(tag_compare(edge_tag(i), edge_tag(j))), (i > j) - (i < j));
@@ -33,9 +32,8 @@ static void tags_are_totally_ordered_by_z_and_then_by_writer(void **state)
         }
 }
 
-static void only_the_tag_of_nothing_written_is_zero(void **state)
+static void only_the_tag_of_nothing_written_is_zero(void **)
 {
-    (void)state;
     assert_true(tag_is_zero(TAG_ZERO));
     for (unsigned i = 0; i < TAG_COUNT; i++) {
         assert_int_equal(tag_is_zero(edge_tag(i)), i == 0);
@@ -43,9 +41,8 @@ static void only_the_tag_of_nothing_written_is_zero(void **state)
     }
 }
 
-static void a_new_tag_is_above_the_newest_and_no_writer_is_zero(void **state)
+static void a_new_tag_is_above_the_newest_and_no_writer_is_zero(void **)
 {
-    (void)state;
     static const uint64_t randoms[] = {0, 1, UINT64_C(1) << 39, UINT64_C(1) << 40, UINT64_MAX};
     for (unsigned r = 0; r < sizeof randoms / sizeof randoms[0]; r++) {
         struct tag_source source;
@@ -61,9 +58,8 @@ static void a_new_tag_is_above_the_newest_and_no_writer_is_zero(void **state)
     }
 }
 
-static void a_source_never_repeats_a_writer_and_ends_after_its_count(void **state)
+static void a_source_never_repeats_a_writer_and_ends_after_its_count(void **)
 {
-    (void)state;
     struct tag_source source;
     tag_source_init(&source, UINT64_MAX);
     uint64_t previous = 0;
@@ -79,9 +75,8 @@ static void a_source_never_repeats_a_writer_and_ends_after_its_count(void **stat
     assert_true(previous == UINT64_MAX);
 }
 
-static void a_spent_source_goes_on_with_new_random_bits_and_repeats_nothing(void **state)
+static void a_spent_source_goes_on_with_new_random_bits_and_repeats_nothing(void **)
 {
-    (void)state;
     struct tag_source source;
     tag_source_init(&source, 6);
     source.write_count = (1u << TAG_WRITE_COUNT_BITS) - 1;
@@ -95,9 +90,8 @@ static void a_spent_source_goes_on_with_new_random_bits_and_repeats_nothing(void
     assert_true(tag_source_next(&source, TAG_ZERO).w == first.w + 1);
 }
 
-static void handles_with_different_random_bits_never_share_a_writer(void **state)
+static void handles_with_different_random_bits_never_share_a_writer(void **)
 {
-    (void)state;
     struct tag_source a;
     struct tag_source b;
     tag_source_init(&a, 1);

@@ -9,9 +9,8 @@
 
 #include <cmocka.h>
 
-static void fields_come_in_order(void **state)
+static void fields_come_in_order(void **)
 {
-    (void)state;
     static const char text[] =
         " { \"a\" : \"x\", \"b\":17,\"c\":true , \"d\":false,\"e\":null,\"f\":[1,{\"]\":2}], \"g\":-1.5e3 } \n";
     static const struct {
@@ -46,9 +45,8 @@ static bool is_object(const char *text, size_t text_bytes)
     return !reader.failed;
 }
 
-static void malformed_objects_fail(void **state)
+static void malformed_objects_fail(void **)
 {
-    (void)state;
     static const char *const bad[] = {
         "",
         "{",
@@ -75,9 +73,8 @@ static void malformed_objects_fail(void **state)
     assert_true(is_object("{}", 2));
 }
 
-static void every_cut_of_a_good_object_fails(void **state)
+static void every_cut_of_a_good_object_fails(void **)
 {
-    (void)state;
     static const char text[] = "{\"a\":\"x\\u00e9\",\"b\":[{\"c\":\"\\\"\"},2],\"d\":18446744073709551615}";
     assert_true(is_object(text, strlen(text)));
     for (size_t bytes = 0; bytes < strlen(text); bytes++) {
@@ -95,9 +92,8 @@ static struct json_field field_of(const char *text, enum json_kind kind)
     return (struct json_field){.kind = kind, .text = text, .text_bytes = strlen(text)};
 }
 
-static void elements_of_an_array_come_in_order(void **state)
+static void elements_of_an_array_come_in_order(void **)
 {
-    (void)state;
     static const char text[] = "[{\"a\":\"]}\"}, 7]";
     struct json_field field;
     for (size_t bytes = 0; bytes <= strlen(text); bytes++) {
@@ -110,9 +106,8 @@ static void elements_of_an_array_come_in_order(void **state)
     }
 }
 
-static void counts_are_whole_and_fit_64_bits(void **state)
+static void counts_are_whole_and_fit_64_bits(void **)
 {
-    (void)state;
     uint64_t number;
     struct json_field field = field_of("18446744073709551615", JSON_NUMBER);
     assert_true(json_get_count(&field, &number));
@@ -142,9 +137,8 @@ static void counts_are_whole_and_fit_64_bits(void **state)
     }
 }
 
-static void a_field_is_found_by_its_path_alone(void **state)
+static void a_field_is_found_by_its_path_alone(void **)
 {
-    (void)state;
     static const char text[] =
         "{\"full\":1,\"note\":\"\\\"a\\\":5\",\"list\":[{\"a\":6}],\"writer\":{\"full\":2,\"in\":{\"a\":7}},"
         "\"heard\":{\"s1@h.net:1\":3},\"sync\":\"none\"}";
@@ -166,9 +160,8 @@ static void a_field_is_found_by_its_path_alone(void **state)
     assert_false(json_find("", "b", &field));
 }
 
-static void escapes_are_undone(void **state)
+static void escapes_are_undone(void **)
 {
-    (void)state;
     char text[64];
     struct json_field field = field_of("a\\n\\\"\\\\\\u00e9\\ud83d\\ude00z", JSON_STRING);
     assert_true(json_get_string(&field, text, sizeof text));
@@ -183,9 +176,8 @@ static void escapes_are_undone(void **state)
     assert_true(json_get_string(&field, text, 6));
 }
 
-static void printed_strings_read_back_as_they_were(void **state)
+static void printed_strings_read_back_as_they_were(void **)
 {
-    (void)state;
     char all[256];
     size_t all_bytes = 0;
     for (int i = 1; i < 256; i++)

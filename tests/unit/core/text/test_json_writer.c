@@ -36,17 +36,15 @@ static const char *member_of_text(const char *text)
     return member(text, strlen(text));
 }
 
-static int free_printed(void **state)
+static int free_printed(void **)
 {
-    (void)state;
     free(printed);
     printed = NULL;
     return 0;
 }
 
-static void commas_and_brackets_are_placed(void **state)
+static void commas_and_brackets_are_placed(void **)
 {
-    (void)state;
     struct json_writer json = json_begin_document(open_printed());
     json_begin_array(&json, "a");
     json_begin_object(&json, NULL);
@@ -66,9 +64,8 @@ static void commas_and_brackets_are_placed(void **state)
     assert_string_equal(printed, "{\"v\":1,\"a\":[{},[],null,[1]],\n\"o\":{\"yes\":true,\"\\\"\":\"x\"}}\n");
 }
 
-static void names_of_any_length_are_whole(void **state)
+static void names_of_any_length_are_whole(void **)
 {
-    (void)state;
     char name[100] = "";
     for (size_t bytes = 0; bytes < sizeof name - 1; name[bytes++] = 'n') {
         char text[2 * sizeof name];
@@ -82,9 +79,8 @@ static void names_of_any_length_are_whole(void **state)
     }
 }
 
-static void numbers_are_exact_or_null(void **state)
+static void numbers_are_exact_or_null(void **)
 {
-    (void)state;
     char text[200];
     struct json_writer json = json_writer_in(text, sizeof text);
     json_begin_array(&json, NULL);
@@ -101,9 +97,8 @@ static void numbers_are_exact_or_null(void **state)
                               "\"0000000000000abc\"]");
 }
 
-static void memory_that_is_too_small_holds_the_beginning(void **state)
+static void memory_that_is_too_small_holds_the_beginning(void **)
 {
-    (void)state;
     static const char whole[] = "[\"a\\nb\",12]";
     for (size_t room_bytes = 1; room_bytes <= sizeof whole; room_bytes++) {
         char *text = malloc(room_bytes);
@@ -120,15 +115,13 @@ static void memory_that_is_too_small_holds_the_beginning(void **state)
     }
 }
 
-static void controls_of_terminals_are_escaped(void **state)
+static void controls_of_terminals_are_escaped(void **)
 {
-    (void)state;
     assert_string_equal(member_of_text("a\xC2\x9B\xC2\x80\xC2\xA0"), "\"m\":\"a\\u009b\\u0080\xC2\xA0\"");
 }
 
-static void texts_are_strings_with_escapes(void **state)
+static void texts_are_strings_with_escapes(void **)
 {
-    (void)state;
     assert_string_equal(member_of_text(""), "\"m\":\"\"");
     assert_string_equal(member_of_text("plain"), "\"m\":\"plain\"");
     assert_string_equal(member_of_text("\"\\/\n\t\r\x01\x7F"), "\"m\":\"\\\"\\\\/\\n\\t\\u000d\\u0001\\u007f\"");
@@ -137,18 +130,16 @@ static void texts_are_strings_with_escapes(void **state)
                         "\"m\":\"\xC3\xA9\xE2\x82\xAC\xF0\x9F\x98\x80\"");
 }
 
-static void bytes_that_are_no_text_are_base64(void **state)
+static void bytes_that_are_no_text_are_base64(void **)
 {
-    (void)state;
     assert_string_equal(member("\xFF", 1), "\"m_base64\":\"/w==\"");
     assert_string_equal(member("\xFF\xFE", 2), "\"m_base64\":\"//4=\"");
     assert_string_equal(member("\xFF\xFE\xFD", 3), "\"m_base64\":\"//79\"");
     assert_string_equal(member("\x80zzz", 4), "\"m_base64\":\"gHp6eg==\"");
 }
 
-static void utf8_is_validated_as_the_standard_says(void **state)
+static void utf8_is_validated_as_the_standard_says(void **)
 {
-    (void)state;
     static const char *const good[] = {"",
                                        "\x7F",
                                        "\xC2\x80",
@@ -204,9 +195,8 @@ static size_t decode_base64(const char *text, uint8_t *to)
     return bytes;
 }
 
-static void base64_decodes_to_the_same_bytes(void **state)
+static void base64_decodes_to_the_same_bytes(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 2000; i++) {
         uint8_t bytes[64];

@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
-static void suggestions_are_near_or_none(void **state)
+static void suggestions_are_near_or_none(void **)
 {
-    (void)state;
     static const char *const commands[] = {"get", "put", "del", "stat", "ping", NULL};
     assert_string_equal(text_suggest("gte", commands), "get");
     assert_string_equal(text_suggest("sta", commands), "stat");

@@ -7,9 +7,8 @@
 
 #include <cmocka.h>
 
-static void sizes_carry_binary_and_decimal_units(void **state)
+static void sizes_carry_binary_and_decimal_units(void **)
 {
-    (void)state;
     uint64_t bytes;
     assert_int_equal(units_parse_bytes("4096", &bytes), AREG_OK);
     assert_int_equal(bytes, 4096);
@@ -23,9 +22,8 @@ static void sizes_carry_binary_and_decimal_units(void **state)
     assert_int_equal(bytes, UINT64_MAX);
 }
 
-static void durations_need_a_unit_unless_they_are_zero(void **state)
+static void durations_need_a_unit_unless_they_are_zero(void **)
 {
-    (void)state;
     uint64_t duration_ns;
     assert_int_equal(units_parse_duration("0", &duration_ns), AREG_OK);
     assert_int_equal(duration_ns, 0);
@@ -36,9 +34,8 @@ static void durations_need_a_unit_unless_they_are_zero(void **state)
     assert_int_equal(units_parse_duration("30", &duration_ns), AREG_EINVAL);
 }
 
-static void whatever_is_no_number_with_a_known_unit_is_refused(void **state)
+static void whatever_is_no_number_with_a_known_unit_is_refused(void **)
 {
-    (void)state;
     static const char *const bad[] = {"",
                                       "KiB",
                                       "-1",
@@ -76,9 +73,8 @@ static void whatever_is_no_number_with_a_known_unit_is_refused(void **state)
     }
 }
 
-static void printing_keeps_three_digits_that_matter(void **state)
+static void printing_keeps_three_digits_that_matter(void **)
 {
-    (void)state;
     char text[UNITS_TEXT_BYTES];
     assert_string_equal(units_print_bytes(0, text), "0 B");
     assert_string_equal(units_print_bytes(1023, text), "1023 B");
@@ -92,9 +88,8 @@ static void printing_keeps_three_digits_that_matter(void **state)
     assert_string_equal(units_print_duration(UINT64_C(30000000000), text), "30 s");
 }
 
-static void a_number_with_a_unit_may_have_decimals(void **state)
+static void a_number_with_a_unit_may_have_decimals(void **)
 {
-    (void)state;
     uint64_t number;
     assert_int_equal(units_parse_bytes("1.5 TiB", &number), AREG_OK);
     assert_int_equal(number, UINT64_C(3) << 39);
@@ -108,9 +103,8 @@ static void a_number_with_a_unit_may_have_decimals(void **state)
     assert_int_equal(number, 0);
 }
 
-static void units_may_be_typed_in_the_usual_ways(void **state)
+static void units_may_be_typed_in_the_usual_ways(void **)
 {
-    (void)state;
     static const struct {
         enum areg_error (*parse)(const char *text, uint64_t *number);
         const char *text;
@@ -146,9 +140,8 @@ static void units_may_be_typed_in_the_usual_ways(void **state)
     }
 }
 
-static void a_printed_age_is_a_valid_time(void **state)
+static void a_printed_age_is_a_valid_time(void **)
 {
-    (void)state;
     static const uint64_t ages_s[] = {90, 300, 7200, 604800};
     for (size_t i = 0; i < sizeof ages_s / sizeof ages_s[0]; i++) {
         char text[UNITS_TEXT_BYTES];

@@ -47,9 +47,8 @@ static void expect_refusal(const char *policy, const char *reason)
     assert_false(policy_allows(slice_of_text(json(policy)), &GET));
 }
 
-static void a_policy_with_any_part_that_would_not_be_enforced_is_refused_and_allows_nothing(void **state)
+static void a_policy_with_any_part_that_would_not_be_enforced_is_refused_and_allows_nothing(void **)
 {
-    (void)state;
     static const struct {
         const char *statement;
         const char *reason;
@@ -118,9 +117,8 @@ static const struct {
     {'o', {"bob", ACTION_GET, "other", .key = ""}},
 };
 
-static void a_valid_policy_allows_exactly_what_one_of_its_statements_covers(void **state)
+static void a_valid_policy_allows_exactly_what_one_of_its_statements_covers(void **)
 {
-    (void)state;
     static const struct {
         const char *statements;
         const char *allowed;
@@ -172,9 +170,8 @@ static void a_valid_policy_allows_exactly_what_one_of_its_statements_covers(void
 }
 
 /* An import may give a bucket another name. */
-static void a_resource_in_another_bucket_is_refused_but_does_not_void_a_stored_policy(void **state)
+static void a_resource_in_another_bucket_is_refused_but_does_not_void_a_stored_policy(void **)
 {
-    (void)state;
     char why[POLICY_WHY_BYTES];
     const struct slice document = slice_of_text(json(POLICY(GET_OF("[" ARN("site2/*") ", " ARN("site/a/*") "]"))));
     assert_int_equal(policy_check(document, "site", why), S3_BAD_POLICY);
@@ -183,9 +180,8 @@ static void a_resource_in_another_bucket_is_refused_but_does_not_void_a_stored_p
     assert_false(policy_allows(document, &(struct attempt){"bob", ACTION_GET, "site", .key = "c"}));
 }
 
-static void a_key_that_is_too_long_is_not_judged_by_its_beginning(void **state)
+static void a_key_that_is_too_long_is_not_judged_by_its_beginning(void **)
 {
-    (void)state;
     char key[AREG_NAME_BYTES_MAX] = "";
     const struct slice document = slice_of_text(json(POLICY(GET_OF(ARN("site/*a")))));
     const struct attempt attempt = {"bob", ACTION_GET, "site", .key = key};
@@ -221,9 +217,8 @@ static enum s3_error judge_condition(const char *condition, struct field more)
     return judge_form(policy, more, FORM_END_S);
 }
 
-static void a_form_must_meet_each_condition_of_its_policy(void **state)
+static void a_form_must_meet_each_condition_of_its_policy(void **)
 {
-    (void)state;
     static const struct {
         const char *condition;
         struct field field;
@@ -269,9 +264,8 @@ static void a_form_must_meet_each_condition_of_its_policy(void **state)
             fail_msg("case %zu, %s: \"%s\"", i, cases[i].condition, judgement.why);
 }
 
-static void a_form_needs_a_condition_for_its_bucket_and_for_each_field_that_has_an_effect(void **state)
+static void a_form_needs_a_condition_for_its_bucket_and_for_each_field_that_has_an_effect(void **)
 {
-    (void)state;
     static const char *const harmless[] = {"Signature", "AWSAccessKeyId", "X-Amz-Signature",
                                            "bucket",    "x-ignore-a",     "x-amz-checksum-crc32"};
     static const char *const others[] = {"acl", "tagging", "x-amz-credential", "x-ignore", "signatures", "redirect"};
@@ -287,17 +281,15 @@ static void a_form_needs_a_condition_for_its_bucket_and_for_each_field_that_has_
     assert_string_equal(judgement.why, "it has no condition for the bucket");
 }
 
-static void a_form_is_refused_without_memory_for_its_policy(void **state)
+static void a_form_is_refused_without_memory_for_its_policy(void **)
 {
-    (void)state;
     memory_fail(1, false);
     assert_int_equal(judge_condition("{'a': ''}", (struct field){0}), S3_NO_MEMORY);
     assert_true(memory_calm());
 }
 
-static void the_file_of_a_form_must_lie_in_all_ranges_of_sizes(void **state)
+static void the_file_of_a_form_must_lie_in_all_ranges_of_sizes(void **)
 {
-    (void)state;
     static const struct {
         const char *conditions;
         uint64_t bytes_min;
@@ -316,9 +308,8 @@ static void the_file_of_a_form_must_lie_in_all_ranges_of_sizes(void **state)
     }
 }
 
-static void the_policy_of_a_form_needs_an_expiration_and_holds_until_that_second(void **state)
+static void the_policy_of_a_form_needs_an_expiration_and_holds_until_that_second(void **)
 {
-    (void)state;
 #define BOTH "{'bucket': 'site', 'key': 'up/a.png'}"
     const struct field none = {0};
     assert_int_equal(judge_form(FORM_POLICY(BOTH), none, FORM_END_S), S3_OK);
@@ -381,9 +372,8 @@ static enum s3_error read_rule(const char *elements)
     return read_rules(rules);
 }
 
-static void a_rule_that_could_be_misread_is_refused_with_all_others(void **state)
+static void a_rule_that_could_be_misread_is_refused_with_all_others(void **)
 {
-    (void)state;
     static const struct {
         const char *elements;
         enum s3_error error;
@@ -436,9 +426,8 @@ static void a_rule_that_could_be_misread_is_refused_with_all_others(void **state
     assert_int_equal(read_rules(RULE(ON DAYS("0"))), S3_BAD_ARGUMENT);
 }
 
-static void rules_ids_and_prefixes_are_refused_beyond_their_limits(void **state)
+static void rules_ids_and_prefixes_are_refused_beyond_their_limits(void **)
 {
-    (void)state;
     char text[12 << 10];
     for (int more = 0; more < 2; more++) {
         snprintf(text, sizeof text, ON DAYS("1") "<ID>%0*d</ID>", 255 + more, 0);
@@ -453,9 +442,8 @@ static void rules_ids_and_prefixes_are_refused_beyond_their_limits(void **state)
     }
 }
 
-static void a_rule_means_what_it_says_and_a_disabled_one_nothing(void **state)
+static void a_rule_means_what_it_says_and_a_disabled_one_nothing(void **)
 {
-    (void)state;
     enum { TODAY = 26000 };
     static const struct {
         const char *elements;

@@ -59,16 +59,14 @@ static void start_with(uint64_t day_s)
     sem_wait(&is_waiting);
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     start_with(DAY_S);
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     const unsigned call_count = around.call_count;
     expirer_stop(&gateway);
     assert_int_equal(around.call_count, call_count);
@@ -153,9 +151,8 @@ static bool has_happened(void)
 
 /* ---------------------------------------------------------------- what expires */
 
-static void objects_and_uploads_go_at_the_midnight_after_their_days_and_no_earlier(void **state)
+static void objects_and_uploads_go_at_the_midnight_after_their_days_and_no_earlier(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE(PREFIX("a/"), EXPIRE(1) ABORT(2))
                                  RULE(PREFIX("b/"), "<Expiration><Date>2041-03-13T00:00:00Z</Date></Expiration>")));
     put("logs/a/object");
@@ -178,9 +175,8 @@ static void objects_and_uploads_go_at_the_midnight_after_their_days_and_no_earli
     assert_int_equal(gateway.metrics.failed_pass_count, 0);
 }
 
-static void an_object_needs_all_tags_of_a_rule_and_may_have_more(void **state)
+static void an_object_needs_all_tags_of_a_rule_and_may_have_more(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE("<And>" TAGGED "<Tag><Key>a</Key><Value/></Tag></And>", EXPIRE(1))));
     item_set_tags(put("logs/all"), "a\t\t" TAG);
     item_set_tags(put("logs/more"), "a\t\tb\t\t" TAG);
@@ -192,9 +188,8 @@ static void an_object_needs_all_tags_of_a_rule_and_may_have_more(void **state)
     assert_int_equal(pool_count("logs/stays/"), 3);
 }
 
-static void rules_spare_other_buckets_and_what_a_former_bucket_of_their_name_has_left(void **state)
+static void rules_spare_other_buckets_and_what_a_former_bucket_of_their_name_has_left(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE("", EXPIRE(1) ABORT(1))));
     put_bucket("logs2", "");
     put("logs2/object");
@@ -208,9 +203,8 @@ static void rules_spare_other_buckets_and_what_a_former_bucket_of_their_name_has
     assert_int_equal(pool_count("logs2/"), 2);
 }
 
-static void a_pass_reaches_all_objects_of_all_buckets_once(void **state)
+static void a_pass_reaches_all_objects_of_all_buckets_once(void **)
 {
-    (void)state;
     char name[32];
     for (unsigned i = 0; i < PAGE_COUNT + 2; i++) {
         snprintf(name, sizeof name, "b%03u", i);
@@ -237,9 +231,8 @@ static unsigned count_calls(const char *rules)
     return around.call_count;
 }
 
-static void a_rule_costs_only_the_calls_that_it_needs(void **state)
+static void a_rule_costs_only_the_calls_that_it_needs(void **)
 {
-    (void)state;
     const unsigned idle_count =
         count_calls(RULES("<Rule><Status>Disabled</Status><Filter/>" EXPIRE(1) ABORT(1) "</Rule>"));
     assert_int_equal(count_calls(RULES(RULE("", "<Expiration><Date>2041-03-12T00:00:00Z</Date></Expiration>"))),
@@ -300,15 +293,13 @@ static void expect_saved_by(enum areg_error (*change)(void), const char *rules)
     }
 }
 
-static void an_object_stays_if_its_tag_is_removed_at_any_time_before_its_delete(void **state)
+static void an_object_stays_if_its_tag_is_removed_at_any_time_before_its_delete(void **)
 {
-    (void)state;
     expect_saved_by(remove_tag, RULES(RULE(TAGGED, EXPIRE(1))));
 }
 
-static void an_object_stays_if_it_is_written_at_any_time_before_its_delete(void **state)
+static void an_object_stays_if_it_is_written_at_any_time_before_its_delete(void **)
 {
-    (void)state;
 #define EMPTY "<ObjectSizeLessThan>1</ObjectSizeLessThan>"
     static const char *const rules[] = {RULES(RULE(EMPTY, EXPIRE(1))),
                                         RULES(RULE("<And>" EMPTY TAGGED "</And>", EXPIRE(1)))};
@@ -329,9 +320,8 @@ static enum areg_error expire_elsewhere(void)
     return AREG_OK;
 }
 
-static void what_another_gateway_has_deleted_is_no_failure_and_does_not_count(void **state)
+static void what_another_gateway_has_deleted_is_no_failure_and_does_not_count(void **)
 {
-    (void)state;
     for (unsigned nth = 1; nth == 1 || has_happened(); nth++) {
         restart();
         put_mixture();
@@ -368,9 +358,8 @@ static enum areg_error replace_bucket(void)
     return AREG_OK;
 }
 
-static void nothing_goes_if_the_rules_or_the_bucket_change_before_the_listing_has_ended(void **state)
+static void nothing_goes_if_the_rules_or_the_bucket_change_before_the_listing_has_ended(void **)
 {
-    (void)state;
     static enum areg_error (*const changes[])(void) = {delete_rules, change_rules, delete_bucket, replace_bucket};
     for (size_t i = 0; i < 2 * sizeof changes / sizeof *changes; i++) {
         for (unsigned nth = 1; nth <= LISTING_CALL + 1; nth++) {
@@ -385,9 +374,8 @@ static void nothing_goes_if_the_rules_or_the_bucket_change_before_the_listing_ha
     }
 }
 
-static void a_change_of_rules_ends_a_pass_after_its_present_batch(void **state)
+static void a_change_of_rules_ends_a_pass_after_its_present_batch(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE("", EXPIRE(1))));
     put_many("logs/", 3 * BATCH_COUNT);
     surroundings_plan(BATCH_COUNT, change_rules);
@@ -410,9 +398,8 @@ static enum areg_error be_unavailable(void)
     return AREG_EUNAVAIL;
 }
 
-static void if_any_call_fails_the_pass_warns_and_is_repeated_after_15_minutes(void **state)
+static void if_any_call_fails_the_pass_warns_and_is_repeated_after_15_minutes(void **)
 {
-    (void)state;
     for (unsigned nth = 1;; nth++) {
         restart();
         put_mixture();
@@ -436,9 +423,8 @@ static void if_any_call_fails_the_pass_warns_and_is_repeated_after_15_minutes(vo
     }
 }
 
-static void a_pass_without_memory_is_repeated(void **state)
+static void a_pass_without_memory_is_repeated(void **)
 {
-    (void)state;
     memory_fail(1, false);
     pass_at(midnight_ns(2));
     assert_true(memory_calm());
@@ -446,9 +432,8 @@ static void a_pass_without_memory_is_repeated(void **state)
     assert_int_equal(due_ns, midnight_ns(2) + 15 * MINUTE_NS);
 }
 
-static void damage_is_reported_once_and_keeps_nothing_else_from_expiring(void **state)
+static void damage_is_reported_once_and_keeps_nothing_else_from_expiring(void **)
 {
-    (void)state;
     put_bucket("damaged", RULES(RULE("", EXPIRE(1))));
     pool_find(BUCKETS_PREFIX "damaged")->is_damaged = true;
     put("damaged/key");
@@ -460,9 +445,8 @@ static void damage_is_reported_once_and_keeps_nothing_else_from_expiring(void **
     assert_int_equal(gateway.metrics.failed_pass_count, 1);
 }
 
-static void a_bucket_whose_record_cannot_be_read_does_not_get_the_rules_of_the_one_before(void **state)
+static void a_bucket_whose_record_cannot_be_read_does_not_get_the_rules_of_the_one_before(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE("", EXPIRE(1))));
     put("logs/key");
     put_bucket("photos", "");
@@ -473,9 +457,8 @@ static void a_bucket_whose_record_cannot_be_read_does_not_get_the_rules_of_the_o
     assert_non_null(strstr(around.log, WARNING "photos: the cause\n"));
 }
 
-static void no_rule_applies_if_one_of_them_needs_a_later_release(void **state)
+static void no_rule_applies_if_one_of_them_needs_a_later_release(void **)
 {
-    (void)state;
     put_bucket("logs", RULES(RULE("", EXPIRE(1)) RULE("<Suffix>.log</Suffix>", EXPIRE(1))));
     put("logs/key");
     pass_at(midnight_ns(2));
@@ -490,9 +473,8 @@ static enum areg_error begin_to_stop(void)
     return AREG_OK;
 }
 
-static void a_gateway_that_stops_in_a_listing_begins_no_batch_and_no_further_bucket(void **state)
+static void a_gateway_that_stops_in_a_listing_begins_no_batch_and_no_further_bucket(void **)
 {
-    (void)state;
     char name[32];
     for (unsigned i = 0; i < PAGE_COUNT; i++) {
         snprintf(name, sizeof name, "b%03u", i);
@@ -504,9 +486,8 @@ static void a_gateway_that_stops_in_a_listing_begins_no_batch_and_no_further_buc
     assert_int_equal(around.call_count, LISTING_CALL);
 }
 
-static void a_gateway_that_stops_only_finishes_its_present_step(void **state)
+static void a_gateway_that_stops_only_finishes_its_present_step(void **)
 {
-    (void)state;
     for (unsigned nth = 1; nth == 1 || has_happened(); nth++) {
         restart();
         put_mixture();
@@ -524,9 +505,8 @@ static void a_gateway_that_stops_only_finishes_its_present_step(void **state)
 
 /* ---------------------------------------------------------------- times */
 
-static void passes_come_in_the_first_minute_and_then_at_a_random_time_in_the_hour_after_midnight(void **state)
+static void passes_come_in_the_first_minute_and_then_at_a_random_time_in_the_hour_after_midnight(void **)
 {
-    (void)state;
     uint64_t latest_ns = 0;
     for (unsigned i = 0; i < 20; i++) {
         restart();
@@ -554,9 +534,8 @@ static void with_short_days_rules_apply_sooner_but_a_retry_waits_for_a_second(vo
     assert_int_equal(pool_count("logs/"), 3);
 }
 
-static void a_gateway_can_stop_without_a_start(void **state)
+static void a_gateway_can_stop_without_a_start(void **)
 {
-    (void)state;
     static struct gateway unstarted;
     expirer_stop(&unstarted);
     assert_true(unstarted.is_stopping);

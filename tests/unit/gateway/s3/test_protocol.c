@@ -18,9 +18,8 @@ static struct checksum checksum_of(enum algorithm algorithm, const void *data, s
     return checksum;
 }
 
-static void test_crcs_have_their_standard_check_values(void **state)
+static void test_crcs_have_their_standard_check_values(void **)
 {
-    (void)state;
     static const char *const values[] = {"", "cbf43926", "e3069283", "ae8b14860a799888"};
     for (enum algorithm i = ALGORITHM_CRC32; i <= ALGORITHM_CRC64NVME; i++) {
         const struct checksum checksum = checksum_of(i, "123456789", 9);
@@ -29,9 +28,8 @@ static void test_crcs_have_their_standard_check_values(void **state)
     }
 }
 
-static void test_a_crc_is_the_same_if_it_is_continued_or_combined_at_any_byte(void **state)
+static void test_a_crc_is_the_same_if_it_is_continued_or_combined_at_any_byte(void **)
 {
-    (void)state;
     uint8_t data[600];
     for (size_t i = 0; i < sizeof data; i++)
         data[i] = (uint8_t)(i * i / 7);
@@ -50,9 +48,8 @@ static void test_a_crc_is_the_same_if_it_is_continued_or_combined_at_any_byte(vo
     }
 }
 
-static void test_chunks_are_refused_if_they_end_at_any_byte_before_the_last(void **state)
+static void test_chunks_are_refused_if_they_end_at_any_byte_before_the_last(void **)
 {
-    (void)state;
     static const char body[] = "3\r\n0\r\n\r\n1\r\nx\r\n0\r\nx-amz-checksum-crc32:AAAAAQ==\r\n\r\n";
     struct chunks chunks = {.trailer.algorithm = ALGORITHM_CRC32};
     char decoded[sizeof body] = "";
@@ -68,9 +65,8 @@ static void test_chunks_are_refused_if_they_end_at_any_byte_before_the_last(void
     assert_int_equal(chunks.trailer.bytes[3], 1);
 }
 
-static void test_a_range_begins_inside_the_object(void **state)
+static void test_a_range_begins_inside_the_object(void **)
 {
-    (void)state;
     static const struct {
         const char *text;
         enum s3_error error;
@@ -98,9 +94,8 @@ static void test_a_range_begins_inside_the_object(void **state)
 }
 
 /* Directories of this release hold these bytes, and so do exports. */
-static void test_labels_keep_their_stored_bytes(void **state)
+static void test_labels_keep_their_stored_bytes(void **)
 {
-    (void)state;
     const struct bucket bucket = {.id = 7, .is_deleting = true, .created_s = 5, .owner = "al"};
     const struct s3_label label = {7, {0xAB}, 2, ALGORITHM_SHA256, true, 0, false};
     uint8_t encoded[AREG_LABEL_BYTES_MAX];
@@ -111,9 +106,8 @@ static void test_labels_keep_their_stored_bytes(void **state)
                         "a3010700000000000000ab00000000000000000000000000000002000501");
 }
 
-static void test_an_object_keeps_the_checksums_of_all_its_parts_or_of_none(void **state)
+static void test_an_object_keeps_the_checksums_of_all_its_parts_or_of_none(void **)
 {
-    (void)state;
     static struct areg_part parts[1000];
     const struct checksum checksum = {ALGORITHM_CRC32, {0, 0, 0, 1}};
     char text[CHECKSUM_TEXT_BYTES];

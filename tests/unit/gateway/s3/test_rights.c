@@ -46,9 +46,8 @@ static void allow(const char *bucket, const char *action, const char *keys, cons
     pool_set(bucket, SETTING_POLICY, policy);
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     handles_fini(&gateway.handles);
     users_fini(&gateway.users);
     surroundings_reset();
@@ -56,9 +55,8 @@ static int stop(void **state)
 }
 
 /* "bucket" has the private object "key", the public one "public", and an upload of the appender for "parts". */
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     surroundings_reset();
     gateway = (struct gateway){.endpoint = "http://gateway",
                                .users_lock = PTHREAD_MUTEX_INITIALIZER,
@@ -94,14 +92,9 @@ enum opener {
     ACL_OF_0_3_0, /* either, if that release has stored it */
 };
 
-#define GET_SETTING(name, selector)                                                                                    \
-    {                                                                                                                  \
-        "GetBucket" name, "GET", "/bucket?" selector "=", READER, NO_ACL, NULL, NULL                                   \
-    }
+#define GET_SETTING(name, selector) {"GetBucket" name, "GET", "/bucket?" selector "=", READER, NO_ACL, NULL, NULL}
 #define MANAGE(verb, method, name, selector)                                                                           \
-    {                                                                                                                  \
-        verb "Bucket" name, method, "/bucket?" selector "=", OWNER, NO_ACL, NULL, NULL                                 \
-    }
+    {verb "Bucket" name, method, "/bucket?" selector "=", OWNER, NO_ACL, NULL, NULL}
 #define DELETABLE(name, selector) GET_SETTING(name, selector), MANAGE("Delete", "DELETE", name, selector)
 #define SETTING(name, selector) DELETABLE(name, selector), MANAGE("Put", "PUT", name, selector)
 
@@ -183,9 +176,8 @@ static void expect_right(const struct right *right, enum sender sender, bool is_
         restart();
 }
 
-static void each_operation_is_allowed_to_exactly_its_users_and_by_exactly_its_acls(void **state)
+static void each_operation_is_allowed_to_exactly_its_users_and_by_exactly_its_acls(void **)
 {
-    (void)state;
     static const struct {
         const char *stored;
         unsigned openers;
@@ -207,9 +199,8 @@ static void each_operation_is_allowed_to_exactly_its_users_and_by_exactly_its_ac
     }
 }
 
-static void each_action_of_a_policy_adds_exactly_its_operations(void **state)
+static void each_action_of_a_policy_adds_exactly_its_operations(void **)
 {
-    (void)state;
     char action[32];
     const char *actions = "* GetBucketLocation ListBucket ListBucketVersions ListBucketMultipartUploads GetObject "
                           "GetObjectAcl GetObjectTagging PutObject PutObjectAcl PutObjectTagging DeleteObject "
@@ -224,9 +215,8 @@ static void each_action_of_a_policy_adds_exactly_its_operations(void **state)
     }
 }
 
-static void strangers_have_the_rights_of_the_user_anonymous_and_other_users_do_not(void **state)
+static void strangers_have_the_rights_of_the_user_anonymous_and_other_users_do_not(void **)
 {
-    (void)state;
     static const char *const rights[] = {[READER] = "read", [APPENDER] = "append", [WRITER] = "write"};
     for (enum sender like = READER; like <= WRITER; like++) {
         for (const struct right *right = RIGHTS; right < RIGHTS_END; right++) {
@@ -240,9 +230,8 @@ static void strangers_have_the_rights_of_the_user_anonymous_and_other_users_do_n
 
 /* ---------------------------------------------------------------- signatures and conditions */
 
-static void only_the_right_signature_of_a_listed_user_makes_a_connection_trusted(void **state)
+static void only_the_right_signature_of_a_listed_user_makes_a_connection_trusted(void **)
 {
-    (void)state;
     allow("bucket", "*", "*", "");
     for (unsigned is_form = 0; is_form < 2; is_form++) {
         const char *method = is_form ? "POST" : "GET";
@@ -260,16 +249,14 @@ static void only_the_right_signature_of_a_listed_user_makes_a_connection_trusted
     assert_int_equal(SEND(OWNER, "GET", "/bucket"), S3_SKEWED);
 }
 
-static void a_stranger_learns_that_a_signature_is_missing(void **state)
+static void a_stranger_learns_that_a_signature_is_missing(void **)
 {
-    (void)state;
     assert_int_equal(SEND(STRANGER, "GET", "/bucket/key"), S3_UNSIGNED);
     assert_int_equal(SEND(OUTSIDER, "GET", "/bucket/key"), S3_DENIED);
 }
 
-static void a_policy_for_one_user_allows_nothing_to_others(void **state)
+static void a_policy_for_one_user_allows_nothing_to_others(void **)
 {
-    (void)state;
     pool_set("bucket", SETTING_POLICY,
              "{\"Statement\": {\"Effect\": \"Allow\", \"Principal\": \"arn:aws:iam:::user/outsider\", "
              "\"Action\": \"*\", \"Resource\": \"*\"}}");
@@ -278,9 +265,8 @@ static void a_policy_for_one_user_allows_nothing_to_others(void **state)
     assert_int_equal(SEND(OUTSIDER, "DELETE", "/bucket/key"), S3_OK);
 }
 
-static void a_condition_on_the_prefix_allows_only_listings_of_objects(void **state)
+static void a_condition_on_the_prefix_allows_only_listings_of_objects(void **)
 {
-    (void)state;
     allow("bucket", "*", "*", ", \"Condition\": {\"StringEquals\": {\"s3:prefix\": [\"a\", \"\"]}}");
     assert_int_equal(SEND(STRANGER, "GET", "/bucket"), S3_OK);
     assert_int_equal(SEND(STRANGER, "GET", "/bucket?prefix=a"), S3_OK);
@@ -293,9 +279,8 @@ static void a_condition_on_the_prefix_allows_only_listings_of_objects(void **sta
     assert_int_equal(SEND(STRANGER, "GET", "/bucket/parts?prefix=a&uploadId="), S3_UNSIGNED);
 }
 
-static void an_appender_reaches_only_its_own_uploads_and_nobody_those_of_a_former_bucket(void **state)
+static void an_appender_reaches_only_its_own_uploads_and_nobody_those_of_a_former_bucket(void **)
 {
-    (void)state;
     set_user("append", "bucket"); /* The owner keeps all its rights. */
     assert_int_equal(SEND(APPENDER, "GET", "/bucket/parts?uploadId="), S3_OK);
     assert_int_equal(SEND(OWNER, "GET", "/bucket/parts?uploadId="), S3_OK);
@@ -357,9 +342,8 @@ static void replace_bucket(void)
     be_slow();
 }
 
-static void a_slow_request_fails_if_its_right_has_ended_before_its_body(void **state)
+static void a_slow_request_fails_if_its_right_has_ended_before_its_body(void **)
 {
-    (void)state;
     static const struct {
         enum sender sender;
         enum s3_error error;
@@ -399,9 +383,8 @@ static unsigned count_calls(void (*meanwhile)(void))
     return around.call_count - call_count;
 }
 
-static void only_a_slow_request_pays_for_a_second_check(void **state)
+static void only_a_slow_request_pays_for_a_second_check(void **)
 {
-    (void)state;
     assert_int_equal(count_calls(NULL) + 1, count_calls(be_slow));
 }
 
@@ -431,9 +414,8 @@ static enum acl shown_acl(const char *target)
     return ACL_WRITE;
 }
 
-static void a_bucket_takes_only_an_acl_that_equals_a_canned_one(void **state)
+static void a_bucket_takes_only_an_acl_that_equals_a_canned_one(void **)
 {
-    (void)state;
     static const struct {
         const char *canned;
         const char *document;
@@ -476,9 +458,8 @@ static void a_bucket_takes_only_an_acl_that_equals_a_canned_one(void **state)
     }
 }
 
-static void a_request_takes_the_lock_of_the_users_and_releases_only_that(void **state)
+static void a_request_takes_the_lock_of_the_users_and_releases_only_that(void **)
 {
-    (void)state;
     gateway.users_lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
     pthread_mutex_lock(&gateway.users_lock);
     assert_int_equal(SEND(READER, "GET", "/bucket/key"), S3_OK);
@@ -486,9 +467,8 @@ static void a_request_takes_the_lock_of_the_users_and_releases_only_that(void **
     assert_int_equal(pthread_mutex_destroy(&gateway.users_lock), 0);
 }
 
-static void a_new_object_is_public_only_if_its_writer_asks_and_may_publish(void **state)
+static void a_new_object_is_public_only_if_its_writer_asks_and_may_publish(void **)
 {
-    (void)state;
     static const struct {
         const char *bucket_acl;
         const char *action; /* that the policy allows */
@@ -525,9 +505,8 @@ static void a_new_object_is_public_only_if_its_writer_asks_and_may_publish(void 
     }
 }
 
-static void the_acl_of_an_object_changes_only_if_strangers_then_can_do_what_it_says(void **state)
+static void the_acl_of_an_object_changes_only_if_strangers_then_can_do_what_it_says(void **)
 {
-    (void)state;
     static const char *const canned[] = {"private", "public-read", "public-read-write"};
     static const struct {
         const char *bucket_acl;
@@ -569,9 +548,8 @@ static void the_acl_of_an_object_changes_only_if_strangers_then_can_do_what_it_s
     assert_int_equal(SEND(OWNER, "PUT", "/bucket/key?acl=", "public"), S3_BAD_ARGUMENT);
 }
 
-static void an_object_from_the_shell_needs_an_acl_only_where_that_would_count(void **state)
+static void an_object_from_the_shell_needs_an_acl_only_where_that_would_count(void **)
 {
-    (void)state;
     pool_put("bucket/key", (struct s3_label){0});
     allow("bucket", "GetObject", "/key", "");
     assert_int_equal(SEND(OWNER, "PUT", "/bucket/key?acl=", "public-read"), S3_OK);
@@ -585,9 +563,8 @@ static void an_object_from_the_shell_needs_an_acl_only_where_that_would_count(vo
 #define OWNERSHIP(value) "<Rule><ObjectOwnership>" value "</ObjectOwnership></Rule></OwnershipControls>"
 #define ENFORCED "<OwnershipControls>" OWNERSHIP("BucketOwnerEnforced")
 
-static void acls_are_off_from_the_put_of_ownership_controls_until_their_delete(void **state)
+static void acls_are_off_from_the_put_of_ownership_controls_until_their_delete(void **)
 {
-    (void)state;
     assert_int_equal(SEND(OWNER, "PUT", CONTROLS, .body = "<OwnershipControls>" OWNERSHIP("ObjectWriter")),
                      S3_NOT_IMPLEMENTED);
     assert_int_equal(SEND(OWNER, "PUT", CONTROLS, .body = "<OwnershipControls>"), S3_BAD_XML);
@@ -610,18 +587,16 @@ static void acls_are_off_from_the_put_of_ownership_controls_until_their_delete(v
     assert_int_equal(shown_acl("/bucket?acl="), ACL_READ);
 }
 
-static void an_acl_that_an_old_gateway_has_dropped_opens_nothing_and_is_not_shown_as_private(void **state)
+static void an_acl_that_an_old_gateway_has_dropped_opens_nothing_and_is_not_shown_as_private(void **)
 {
-    (void)state;
     pool_set("bucket", SETTING_ACL, "list");
     pool_find(BUCKETS_PREFIX "bucket")->info.bytes = 0;
     assert_int_equal(SEND(STRANGER, "GET", "/bucket"), S3_UNSIGNED);
     assert_int_equal(SEND(OWNER, "GET", "/bucket?acl="), S3_SETTING_LOST);
 }
 
-static void what_keeps_a_bucket_open_besides_its_policy_is_named(void **state)
+static void what_keeps_a_bucket_open_besides_its_policy_is_named(void **)
 {
-    (void)state;
     static struct request request = {.gateway = &gateway, .bucket = {.name = "bucket", .owner = "owner"}};
     assert_null(access_find_opening(&request));
     add_anonymous("write", "other");

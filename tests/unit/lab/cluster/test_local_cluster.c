@@ -384,7 +384,7 @@ static void *sleep_for_long(void *arg)
 }
 
 /* End the main thread of this process while a second thread keeps running. */
-_Noreturn static void lose_first_thread(void)
+[[noreturn]] static void lose_first_thread(void)
 {
     pthread_t thread;
     if (pthread_create(&thread, NULL, sleep_for_long, NULL) != 0)

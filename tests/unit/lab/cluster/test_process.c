@@ -30,9 +30,8 @@ static void burn_and_stay(const int told[2], const int life[2])
     _exit(write(told[1], &byte, 1) == 1 && read(life[0], &byte, 1) == 0 ? 0 : 1);
 }
 
-static void the_cpu_of_a_process_is_that_of_its_children_too_also_when_they_have_ended(void **state)
+static void the_cpu_of_a_process_is_that_of_its_children_too_also_when_they_have_ended(void **)
 {
-    (void)state;
     int told[2];
     int life[2];
     char byte;

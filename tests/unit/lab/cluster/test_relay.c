@@ -156,9 +156,8 @@ static void receive_some(struct stream *stream)
     stream->got_bytes += got > 0 ? (size_t)got : 0;
 }
 
-static void bytes_arrive_whole_and_in_order_on_many_connections(void **state)
+static void bytes_arrive_whole_and_in_order_on_many_connections(void **)
 {
-    (void)state;
     enum { PAIR_COUNT = 20, STREAM_COUNT = 2 * PAIR_COUNT, STREAM_BYTES = 300000 };
     struct random_source random = test_random();
     struct network network = open_network(0, 3 * MS, UINT64_C(400) * MIB);
@@ -197,9 +196,8 @@ static void bytes_arrive_whole_and_in_order_on_many_connections(void **state)
 
 /* ---------------------------------------------------------------- time */
 
-static void every_message_takes_at_least_the_delay_each_way(void **state)
+static void every_message_takes_at_least_the_delay_each_way(void **)
 {
-    (void)state;
     enum { ROUND_COUNT = 40 };
     struct network network = open_network(4 * MS, 6 * MS, 0);
     int ends[2];
@@ -243,9 +241,8 @@ ssize_t __wrap_recv(int fd, void *bytes, size_t room_bytes, int flags)
     return __real_recv(fd, bytes, room_bytes, flags);
 }
 
-static void a_stall_of_the_relay_shortens_no_delay(void **state)
+static void a_stall_of_the_relay_shortens_no_delay(void **)
 {
-    (void)state;
     struct network network = open_network(10 * MS, 10 * MS, 0);
     int ends[2];
     open_pair(&network, ends);
@@ -260,9 +257,8 @@ static void a_stall_of_the_relay_shortens_no_delay(void **state)
     close_network(&network);
 }
 
-static void a_link_carries_no_more_than_it_may(void **state)
+static void a_link_carries_no_more_than_it_may(void **)
 {
-    (void)state;
     enum { PAIR_COUNT = 4, PAIR_BYTES = MIB, RATE = 20 * MIB };
     struct network network = open_network(0, 0, RATE);
     int pairs[PAIR_COUNT][2];
@@ -298,9 +294,8 @@ static void a_link_carries_no_more_than_it_may(void **state)
     close_network(&network);
 }
 
-static void a_link_does_not_keep_one_connection_waiting_for_all_that_another_sends(void **state)
+static void a_link_does_not_keep_one_connection_waiting_for_all_that_another_sends(void **)
 {
-    (void)state;
     enum { BULK_BYTES = 4 * MIB, AHEAD_BYTES = MIB, RATE = 5 * MIB };
     struct random_source random = test_random();
     struct network network = open_network(0, 0, RATE);
@@ -372,9 +367,8 @@ static void receive_up_to(struct stream *stream, size_t wanted_bytes)
     }
 }
 
-static void a_slow_receiver_slows_the_sender_down_and_loses_nothing(void **state)
+static void a_slow_receiver_slows_the_sender_down_and_loses_nothing(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct network network = open_network(0, 0, 0);
     int ends[2];
@@ -391,9 +385,8 @@ static void a_slow_receiver_slows_the_sender_down_and_loses_nothing(void **state
     close_network(&network);
 }
 
-static void an_end_passes_after_what_was_sent_before_it(void **state)
+static void an_end_passes_after_what_was_sent_before_it(void **)
 {
-    (void)state;
     struct network network = open_network(MS, 5 * MS, 0);
     int ends[2];
     open_pair(&network, ends);
@@ -413,9 +406,8 @@ static void an_end_passes_after_what_was_sent_before_it(void **state)
     close_network(&network);
 }
 
-static void who_connects_to_a_host_that_is_gone_is_told(void **state)
+static void who_connects_to_a_host_that_is_gone_is_told(void **)
 {
-    (void)state;
     struct network network = open_network(0, 0, 0);
     int ends[2];
     open_pair(&network, ends);
@@ -436,9 +428,8 @@ static void who_connects_to_a_host_that_is_gone_is_told(void **state)
     close_pair(ends);
 }
 
-static void a_port_that_is_taken_is_an_error(void **state)
+static void a_port_that_is_taken_is_an_error(void **)
 {
-    (void)state;
     struct network network = open_network(0, 0, 0);
     const struct relay_route routes[2] = {{.to_port = 1}, {.from_port = relay_port(network.relay, 0), .to_port = 1}};
     const struct relay_options options = {.routes = routes, .route_count = 2};

@@ -31,9 +31,8 @@ static struct trial make_trial(const char *code)
     return trial;
 }
 
-static void a_trial_comes_to_counts_latencies_costs_and_windows(void **state)
+static void a_trial_comes_to_counts_latencies_costs_and_windows(void **)
 {
-    (void)state;
     const struct trial trial = make_trial("rs:5,3");
     struct measurement result;
     char why[WHY_TEXT_BYTES];
@@ -57,9 +56,8 @@ static void a_trial_comes_to_counts_latencies_costs_and_windows(void **state)
     measurement_fini(&result);
 }
 
-static void events_are_noted_and_the_history_is_written(void **state)
+static void events_are_noted_and_the_history_is_written(void **)
 {
-    (void)state;
     char path[] = "/tmp/areg-trial-XXXXXX";
     const int fd = mkstemp(path);
     assert_true(fd >= 0);
@@ -85,9 +83,8 @@ static void events_are_noted_and_the_history_is_written(void **state)
     unlink(path);
 }
 
-static void what_can_not_be_is_refused_with_a_reason(void **state)
+static void what_can_not_be_is_refused_with_a_reason(void **)
 {
-    (void)state;
     struct trial trial = make_trial("rs:5,3");
     struct measurement result;
     char why[WHY_TEXT_BYTES];
@@ -102,9 +99,8 @@ static void what_can_not_be_is_refused_with_a_reason(void **state)
     measurement_fini(&result);
 }
 
-static void whoever_waits_can_give_it_up(void **state)
+static void whoever_waits_can_give_it_up(void **)
 {
-    (void)state;
     int pipe_fds[2];
     assert_int_equal(pipe(pipe_fds), 0);
     assert_int_equal(write(pipe_fds[1], "x", 1), 1);
@@ -135,9 +131,8 @@ static uint64_t count_lines(int fd)
     return count;
 }
 
-static void groups_have_their_own_loads_results_and_histories(void **state)
+static void groups_have_their_own_loads_results_and_histories(void **)
 {
-    (void)state;
     char paths[2][32] = {"/tmp/areg-trial-XXXXXX", "/tmp/areg-trial-XXXXXX"};
     const int fds[2] = {mkstemp(paths[0]), mkstemp(paths[1])};
     struct trial trials[2] = {make_trial("rs:5,3"), make_trial("rs:5,3")};
@@ -168,9 +163,8 @@ static void groups_have_their_own_loads_results_and_histories(void **state)
 }
 
 /* One writer of fragments of 10,000 bytes: two rounds, and a commit of 1 ms and at most 0.36 ms more. */
-static void operations_are_on_time_until_the_disk_falls_behind(void **state)
+static void operations_are_on_time_until_the_disk_falls_behind(void **)
 {
-    (void)state;
     struct trial trial = make_trial("rs:5,3");
     struct measurement result;
     trial.reader_count = 0;
@@ -189,9 +183,8 @@ static void operations_are_on_time_until_the_disk_falls_behind(void **state)
     measurement_fini(&result);
 }
 
-static void updates_in_a_decided_pool_survive_a_change_of_all_shards(void **state)
+static void updates_in_a_decided_pool_survive_a_change_of_all_shards(void **)
 {
-    (void)state;
     for (unsigned is_transactional = 0; is_transactional < 2; is_transactional++) {
         struct trial trial = make_trial("rs:5,3");
         struct measurement result;

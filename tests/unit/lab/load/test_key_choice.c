@@ -24,18 +24,16 @@ static void draw(const char *text, uint64_t key_count, uint64_t *counts)
     }
 }
 
-static void uniform_draws_every_key_alike(void **state)
+static void uniform_draws_every_key_alike(void **)
 {
-    (void)state;
     uint64_t counts[KEY_COUNT] = {0};
     draw("uniform", KEY_COUNT, counts);
     for (unsigned i = 0; i < KEY_COUNT; i++)
         assert_true(counts[i] > 800 && counts[i] < 1200);
 }
 
-static void in_turn_draws_one_after_the_other(void **state)
+static void in_turn_draws_one_after_the_other(void **)
 {
-    (void)state;
     struct key_choice choice;
     assert_int_equal(key_choice_parse("in-turn", 3, &choice), AREG_OK);
     struct random_source random = {.state = 1};
@@ -43,9 +41,8 @@ static void in_turn_draws_one_after_the_other(void **state)
         assert_int_equal(key_choice_next(&choice, turn, &random), turn % 3);
 }
 
-static void zipf_draws_every_key_as_often_as_it_says(void **state)
+static void zipf_draws_every_key_as_often_as_it_says(void **)
 {
-    (void)state;
     static const char *const texts[] = {"zipf:0.01", "zipf:0.99", "zipf:1", "zipf:1.000000000001",
                                         "zipf:1.5",  "zipf:2",    "zipf:10"};
     for (size_t t = 0; t < sizeof texts / sizeof texts[0]; t++) {
@@ -66,9 +63,8 @@ static void zipf_draws_every_key_as_often_as_it_says(void **state)
     }
 }
 
-static void latest_draws_what_was_written_last_the_most_often(void **state)
+static void latest_draws_what_was_written_last_the_most_often(void **)
 {
-    (void)state;
     enum { WRITTEN_COUNT = KEY_COUNT + 42 };
     struct key_choice choice;
     assert_int_equal(key_choice_parse("latest", KEY_COUNT, &choice), AREG_OK);
@@ -83,9 +79,8 @@ static void latest_draws_what_was_written_last_the_most_often(void **state)
         assert_int_equal(counts[(WRITTEN_COUNT - 1 - rank) % KEY_COUNT], ranked[rank]);
 }
 
-static void few_keys_are_no_exception(void **state)
+static void few_keys_are_no_exception(void **)
 {
-    (void)state;
     for (uint64_t key_count = 1; key_count <= 3; key_count++) {
         uint64_t counts[3] = {0};
         draw("zipf:0.5", key_count, counts);
@@ -94,9 +89,8 @@ static void few_keys_are_no_exception(void **state)
     }
 }
 
-static void other_names_are_refused(void **state)
+static void other_names_are_refused(void **)
 {
-    (void)state;
     static const char *const bad[] = {"",         "zipf",    "zipf:",  "zipf:0",    "zipf:11",
                                       "zipf:nan", "zipf:-1", "zipf:x", "zipf:0.5x", "normal"};
     struct key_choice choice;

@@ -58,9 +58,8 @@ static double cell(const struct scale_result *result, unsigned row, const char *
 
 /* One host with a fixed service time and random arrivals is an M/D/1 queue, whose mean waiting time is known
  * [Pollaczek, Khinchine]. */
-static void one_host_is_the_queue_that_theory_describes(void **state)
+static void one_host_is_the_queue_that_theory_describes(void **)
 {
-    (void)state;
     static const uint64_t rates_hz[] = {1000, 5000, 8000};
     for (unsigned i = 0; i < 3; i++) {
         struct scale_options options = small_cluster("slow-hosts");
@@ -87,9 +86,8 @@ static void one_host_is_the_queue_that_theory_describes(void **state)
 }
 
 /* Each operation waits for the backlog that has built up since the start. */
-static void a_host_that_is_asked_for_too_much_falls_behind_steadily(void **state)
+static void a_host_that_is_asked_for_too_much_falls_behind_steadily(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("slow-hosts");
     options.host_count = options.shard_count = 1;
     options.rack_count = 0;
@@ -107,9 +105,8 @@ static void a_host_that_is_asked_for_too_much_falls_behind_steadily(void **state
     free(report);
 }
 
-static void what_begins_ends_and_asks_as_many_as_it_says(void **state)
+static void what_begins_ends_and_asks_as_many_as_it_says(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("slow-hosts");
     options.slow_per_mille = 100;
     options.slow_factor = 100;
@@ -128,18 +125,16 @@ static void what_begins_ends_and_asks_as_many_as_it_says(void **state)
     }
 }
 
-static void nobody_is_asked_twice_while_no_host_is_slow(void **state)
+static void nobody_is_asked_twice_while_no_host_is_slow(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("slow-hosts");
     struct traffic_report *report = run(&options, true);
     assert_int_equal(report->kinds[TRAFFIC_READ].hedge_count, 0);
     free(report);
 }
 
-static void hedging_keeps_slow_hosts_out_of_the_tail(void **state)
+static void hedging_keeps_slow_hosts_out_of_the_tail(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("slow-hosts");
     options.slow_per_mille = 20;
     options.slow_factor = 40;
@@ -153,9 +148,8 @@ static void hedging_keeps_slow_hosts_out_of_the_tail(void **state)
     free(with);
 }
 
-static void what_is_under_way_is_what_begins_times_how_long_it_takes(void **state)
+static void what_is_under_way_is_what_begins_times_how_long_it_takes(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("slow-hosts");
     options.rate_hz = 20000;
     struct traffic_report *report = run(&options, true);
@@ -167,9 +161,8 @@ static void what_is_under_way_is_what_begins_times_how_long_it_takes(void **stat
     free(report);
 }
 
-static void equal_options_give_equal_results(void **state)
+static void equal_options_give_equal_results(void **)
 {
-    (void)state;
     static const char *const studies[] = {"balance", "movement", "recovery", "slow-hosts"};
     for (unsigned i = 0; i < 4; i++) {
         struct scale_options options = small_cluster(studies[i]);
@@ -186,9 +179,8 @@ static void equal_options_give_equal_results(void **state)
     }
 }
 
-static void all_checks_of_a_settled_placement_pass(void **state)
+static void all_checks_of_a_settled_placement_pass(void **)
 {
-    (void)state;
     static const char *const changes[] = {"add 1", "add 20", "lose 1", "lose 5", "lose-racks 1", "grow 10"};
     for (unsigned i = 0; i < 6; i++) {
         struct scale_options options = small_cluster("movement");
@@ -205,9 +197,8 @@ static void all_checks_of_a_settled_placement_pass(void **state)
     free(result);
 }
 
-static void hashing_alone_is_worse_and_does_not_pass(void **state)
+static void hashing_alone_is_worse_and_does_not_pass(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("balance");
     struct scale_result *settled = study(&options);
     snprintf(options.placement, sizeof options.placement, "hashed");
@@ -219,9 +210,8 @@ static void hashing_alone_is_worse_and_does_not_pass(void **state)
     free(hashed);
 }
 
-static void a_lost_host_is_restored_as_fast_as_hosts_may(void **state)
+static void a_lost_host_is_restored_as_fast_as_hosts_may(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("recovery");
     options.key_count = 400000; /* shards of much the same size */
     snprintf(options.placement, sizeof options.placement, "groups");
@@ -243,9 +233,8 @@ static void a_lost_host_is_restored_as_fast_as_hosts_may(void **state)
 }
 
 /* With one member, the simulator would allow more runs with idle hosts than the study has. */
-static void the_simulator_is_studied_with_few_members_too(void **state)
+static void the_simulator_is_studied_with_few_members_too(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("simulator");
     options.value_bytes = 1000;
     assert_int_equal(code_parse("repl:1", &options.code), AREG_OK);
@@ -254,9 +243,8 @@ static void the_simulator_is_studied_with_few_members_too(void **state)
     free(result);
 }
 
-static void a_grid_takes_as_long_as_the_engines_do(void **state)
+static void a_grid_takes_as_long_as_the_engines_do(void **)
 {
-    (void)state;
     struct scale_options options = small_cluster("simulator");
     options.value_bytes = 65536;
     assert_int_equal(code_parse("grid:2x2", &options.code), AREG_OK);
@@ -267,9 +255,8 @@ static void a_grid_takes_as_long_as_the_engines_do(void **state)
     free(result);
 }
 
-static void what_can_not_be_is_refused_with_a_reason(void **state)
+static void what_can_not_be_is_refused_with_a_reason(void **)
 {
-    (void)state;
     char why[WHY_TEXT_BYTES];
     struct scale_options options = small_cluster("balanse");
     assert_int_equal(scale_validate(&options, why), AREG_EINVAL);

@@ -27,9 +27,8 @@ static struct campaign_options few_seeds(uint32_t op_count)
                                      .broken_max = CAMPAIGN_BROKEN_MAX};
 }
 
-static void every_seed_is_run_once(void **state)
+static void every_seed_is_run_once(void **)
 {
-    (void)state;
     const struct campaign_options options = few_seeds(20);
     assert_int_equal(campaign_run(&options, &result, why), AREG_OK);
     assert_int_equal(result.seed_count, 3);
@@ -37,9 +36,8 @@ static void every_seed_is_run_once(void **state)
     assert_true(result.sum.op_count >= 3 * 20);
 }
 
-static void a_run_that_does_not_end_is_a_finding(void **state)
+static void a_run_that_does_not_end_is_a_finding(void **)
 {
-    (void)state;
     struct campaign_options options = few_seeds(SIM_OP_MAX);
     options.seed_ns_max = 1;
     assert_int_equal(campaign_run(&options, &result, why), AREG_OK);
@@ -51,9 +49,8 @@ static void a_run_that_does_not_end_is_a_finding(void **state)
     }
 }
 
-static void a_campaign_gives_up_after_its_time(void **state)
+static void a_campaign_gives_up_after_its_time(void **)
 {
-    (void)state;
     struct campaign_options options = few_seeds(SIM_OP_MAX);
     options.timeout_ns = 1;
     assert_int_equal(campaign_run(&options, &result, why), AREG_ECANCELED);
@@ -61,9 +58,8 @@ static void a_campaign_gives_up_after_its_time(void **state)
     assert_int_equal(result.seed_count, 0);
 }
 
-static void an_interrupted_campaign_tells_what_it_has_found(void **state)
+static void an_interrupted_campaign_tells_what_it_has_found(void **)
 {
-    (void)state;
     const struct campaign_options options = few_seeds(SIM_OP_MAX);
     sigset_t interrupt;
     sigset_t before;

@@ -20,9 +20,8 @@
 
 static char directory[] = "/tmp/areg-test-XXXXXX";
 
-static inline int enter_directory(void **state)
+static inline int enter_directory(void **)
 {
-    (void)state;
     return mkdtemp(directory) ? chdir(directory) : -1;
 }
 
@@ -32,9 +31,8 @@ static inline int remove_entry(const char *path, const struct stat *status, int 
     return remove(path);
 }
 
-static inline int remove_directory(void **state)
+static inline int remove_directory(void **)
 {
-    (void)state;
     return nftw(directory, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
 }
 

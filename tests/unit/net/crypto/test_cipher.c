@@ -36,16 +36,14 @@ static void create_ciphers(void)
     }
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     create_ciphers();
     return cipher_count > 0 ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     while (cipher_count > 0)
         cipher_destroy(ciphers[--cipher_count]);
     return 0;
@@ -81,9 +79,8 @@ static void check_split(const uint8_t *plain, size_t bytes, size_t first_cut, si
     free(sealed);
 }
 
-static void each_library_opens_what_the_other_sealed_in_any_pieces(void **state)
+static void each_library_opens_what_the_other_sealed_in_any_pieces(void **)
 {
-    (void)state;
     uint8_t *plain = malloc(LARGE_BYTES);
     random_fill(&source, plain, LARGE_BYTES);
     for (size_t bytes = 0; bytes <= 50; bytes++)
@@ -103,9 +100,8 @@ static void each_library_opens_what_the_other_sealed_in_any_pieces(void **state)
 }
 
 /* Test cases 13 and 14 of the GCM specification: key, nonce and plaintext are zeroes. */
-static void the_cipher_is_aes_256_gcm(void **state)
+static void the_cipher_is_aes_256_gcm(void **)
 {
-    (void)state;
     const uint8_t zeroes[CIPHER_KEY_BYTES] = {0};
     for (unsigned c = 0; c < cipher_count; c++) {
         struct cipher *cipher = ciphers[c]->library->create();
@@ -122,9 +118,8 @@ static void the_cipher_is_aes_256_gcm(void **state)
     }
 }
 
-static void every_flipped_bit_fails(void **state)
+static void every_flipped_bit_fails(void **)
 {
-    (void)state;
     struct {
         uint8_t nonce[CIPHER_NONCE_BYTES], extra[21], text[70], tag[CIPHER_TAG_BYTES];
     } sent;
@@ -145,9 +140,8 @@ static void every_flipped_bit_fails(void **state)
     }
 }
 
-static void no_byte_behind_a_piece_is_touched(void **state)
+static void no_byte_behind_a_piece_is_touched(void **)
 {
-    (void)state;
     const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
     uint8_t *pages = mmap(NULL, 2 * page_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     uint8_t *end = pages + page_bytes;
@@ -203,17 +197,15 @@ static void check_choice(const char *wanted, const char *expected)
     assert_int_equal(status, 0);
 }
 
-static void the_environment_chooses_the_library_and_the_default_is_the_faster(void **state)
+static void the_environment_chooses_the_library_and_the_default_is_the_faster(void **)
 {
-    (void)state;
     for (unsigned c = 0; c < cipher_count; c++)
         check_choice(ciphers[c]->library->name, ciphers[c]->library->name);
     check_choice("", ciphers[cipher_count - 1]->library->name);
 }
 
-static void a_missing_library_or_function_is_named(void **state)
+static void a_missing_library_or_function_is_named(void **)
 {
-    (void)state;
     char why[CIPHER_WHY_BYTES];
     void (*function)(void);
     const struct cipher_import import = {"no_such_function", &function};
@@ -230,17 +222,15 @@ void *CRYPTO_zalloc(void)
     abort();
 }
 
-static void loading_the_cipher_also_initializes_libsodium(void **state)
+static void loading_the_cipher_also_initializes_libsodium(void **)
 {
-    (void)state;
     char why[CIPHER_WHY_BYTES];
     assert_int_equal(cipher_load(why), AREG_OK);
     assert_int_equal(sodium_init(), 1); /* it was initialized already */
 }
 
-static void the_last_part_of_relro_is_writable_if_it_shares_its_page_with_data(void **state)
+static void the_last_part_of_relro_is_writable_if_it_shares_its_page_with_data(void **)
 {
-    (void)state;
     const struct bindings_relro relro = {.at = 0x1f000, .bytes = 0x12000};
     assert_false(bindings_is_read_only(relro, 0x1eff8, 0x1000));
     assert_true(bindings_is_read_only(relro, 0x1f000, 0x1000));

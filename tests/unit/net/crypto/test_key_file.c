@@ -22,9 +22,8 @@ static void check_refused(const char *path, enum areg_error expected, const char
     assert_memory_equal(&pair, &(struct key_pair){0}, sizeof pair);
 }
 
-static void a_written_key_is_private_and_is_never_overwritten(void **state)
+static void a_written_key_is_private_and_is_never_overwritten(void **)
 {
-    (void)state;
     struct key_pair first, second;
     umask(0);
     assert_int_equal(key_pair_generate(&first, "web"), AREG_OK);
@@ -38,9 +37,8 @@ static void a_written_key_is_private_and_is_never_overwritten(void **state)
     assert_int_equal(key_file_write("missing/new", &first, why), AREG_EIO);
 }
 
-static void files_from_any_editor_are_read(void **state)
+static void files_from_any_editor_are_read(void **)
 {
-    (void)state;
     const char *const texts[] = {GOOD, "\xef\xbb\xbf# a \"comment\"\r\nname=\"web\"\r\n" KEYS " // the end",
                                  KEYS "\n\tname\n=\n\"web\" ;\n\n"};
     for (unsigned i = 0; i < sizeof texts / sizeof texts[0]; i++) {
@@ -50,9 +48,8 @@ static void files_from_any_editor_are_read(void **state)
     }
 }
 
-static void any_access_for_others_is_refused(void **state)
+static void any_access_for_others_is_refused(void **)
 {
-    (void)state;
     write_file("key", GOOD);
     if (geteuid() == 0)
         assert_int_equal(chown("key", 1, 1), 0); /* root's files may be shared with a group */
@@ -82,9 +79,8 @@ static bool grant_reading(const char *path, uid_t user)
     return setxattr(path, "system.posix_acl_access", &acl, sizeof acl, 0) == 0;
 }
 
-static void an_access_control_list_may_admit_only_this_user(void **state)
+static void an_access_control_list_may_admit_only_this_user(void **)
 {
-    (void)state;
     write_file("credential", GOOD);
     if (!grant_reading("credential", geteuid()))
         skip(); /* the file system has no such lists */
@@ -94,9 +90,8 @@ static void an_access_control_list_may_admit_only_this_user(void **state)
     check_refused("credential", AREG_EACCES, "chmod 600");
 }
 
-static void a_bad_file_is_explained_without_its_content(void **state)
+static void a_bad_file_is_explained_without_its_content(void **)
 {
-    (void)state;
     const char *const cases[][2] = {
         {"", "secret is missing"},
         {KEYS, "name is missing"},
@@ -121,9 +116,8 @@ static void a_bad_file_is_explained_without_its_content(void **state)
     check_refused("key", AREG_EINVAL, "not a key file");
 }
 
-static void a_path_that_is_no_file_is_explained(void **state)
+static void a_path_that_is_no_file_is_explained(void **)
 {
-    (void)state;
     check_refused("no\033\nfile", AREG_EACCES, "no??file: cannot read the key file: No such file");
     check_refused(".", AREG_EINVAL, "regular file");
     assert_int_equal(mkfifo("fifo", 0600), 0);

@@ -38,9 +38,8 @@ static void begin(struct noise *noise, uint8_t own_byte)
     noise_init(noise, &own, pair_of(own_byte + 1).secret, slice_borrow("prologue", 8));
 }
 
-static void all_bytes_are_those_of_another_implementation(void **state)
+static void all_bytes_are_those_of_another_implementation(void **)
 {
-    (void)state;
     struct noise client, host;
     struct lanes at_client = {0}, at_host = {0};
     uint8_t message[NOISE_SECOND_BYTES], payload[NOISE_PAYLOAD_BYTES];
@@ -72,9 +71,8 @@ static void all_bytes_are_those_of_another_implementation(void **state)
     noise_fini(&host);
 }
 
-static void a_public_key_without_its_secret_proves_nothing(void **state)
+static void a_public_key_without_its_secret_proves_nothing(void **)
 {
-    (void)state;
     for (int is_client_false = 0; is_client_false < 2; is_client_false++) {
         struct noise client, host;
         uint8_t message[NOISE_SECOND_BYTES], payload[NOISE_PAYLOAD_BYTES] = {0};
@@ -94,9 +92,8 @@ static void a_public_key_without_its_secret_proves_nothing(void **state)
     }
 }
 
-static void a_key_that_makes_the_secret_zero_is_refused(void **state)
+static void a_key_that_makes_the_secret_zero_is_refused(void **)
 {
-    (void)state;
     struct noise host;
     uint8_t message[NOISE_SECOND_BYTES] = {0};
     begin(&host, 3);

@@ -10,8 +10,8 @@
 
 static enum { PLANT_NONE, PLANT_COUNTER_REUSED, PLANT_PARSED_BEFORE_TAG } planted;
 
-__typeof__(lane_seal) __real_lane_seal, __wrap_lane_seal;
-__typeof__(lane_open) __real_lane_open, __wrap_lane_open;
+typeof(lane_seal) __real_lane_seal, __wrap_lane_seal;
+typeof(lane_open) __real_lane_open, __wrap_lane_open;
 
 void __wrap_lane_seal(struct lane *lane, struct slice extra, const struct cipher_piece *pieces, unsigned piece_count,
                       uint8_t tag[CIPHER_TAG_BYTES])
@@ -98,9 +98,8 @@ static size_t join(const char *order, uint8_t *to)
 
 /* ---------------------------------------------------------------- tests */
 
-static void packets_arrive_however_they_are_cut(void **state)
+static void packets_arrive_however_they_are_cut(void **)
 {
-    (void)state;
     uint8_t wire[1024];
     const size_t bytes = join("0123", wire);
     assert_null(memmem(wire, bytes, "head", 4));
@@ -138,21 +137,18 @@ static bool is_every_other_order_refused(void)
     return true;
 }
 
-static void every_flipped_bit_is_refused(void **state)
+static void every_flipped_bit_is_refused(void **)
 {
-    (void)state;
     assert_true(is_every_flip_refused());
 }
 
-static void a_replayed_dropped_or_swapped_packet_is_refused(void **state)
+static void a_replayed_dropped_or_swapped_packet_is_refused(void **)
 {
-    (void)state;
     assert_true(is_every_other_order_refused());
 }
 
-static void the_planted_bugs_are_found(void **state)
+static void the_planted_bugs_are_found(void **)
 {
-    (void)state;
     planted = PLANT_COUNTER_REUSED;
     const bool is_counter_missed = is_every_other_order_refused();
     planted = PLANT_PARSED_BEFORE_TAG;
@@ -180,9 +176,8 @@ static enum sealed_news pass(size_t header_bytes, unsigned payload_count, size_t
     return news;
 }
 
-static void the_limits_of_a_packet_hold_for_a_listed_peer_too(void **state)
+static void the_limits_of_a_packet_hold_for_a_listed_peer_too(void **)
 {
-    (void)state;
     const struct slice nowhere = {0};
     assert_int_equal(pass(PACKET_HEADER_BYTES_MAX + 1, 0, 0, nowhere), SEALED_BROKEN);
     assert_int_equal(pass(1, 1, FRAME_BYTES_MAX + 1, nowhere), SEALED_BROKEN);
@@ -191,9 +186,8 @@ static void the_limits_of_a_packet_hold_for_a_listed_peer_too(void **state)
     packet_fini(&packet);
 }
 
-static void the_first_payload_is_opened_in_the_offered_place_if_it_fits(void **state)
+static void the_first_payload_is_opened_in_the_offered_place_if_it_fits(void **)
 {
-    (void)state;
     struct slice place = slice_of(buffer_create(200), 100, 100);
     for (size_t bytes = 100; bytes <= 101; bytes++) {
         assert_int_equal(pass(1, 2, bytes, place), SEALED_PACKET);

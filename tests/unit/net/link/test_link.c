@@ -264,9 +264,8 @@ static void what_has_no_room_waits_until_there_is_some(void **state)
     assert_true(fixture->at_host.is_intact);
 }
 
-static void room_goes_to_clients_that_are_still_there(void **state)
+static void room_goes_to_clients_that_are_still_there(void **)
 {
-    (void)state;
     struct room *room = room_create(FRAME_BYTES_MAX);
     struct peer_link *links[3];
     for (unsigned i = 0; i < 3; i++) {

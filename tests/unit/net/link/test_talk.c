@@ -288,9 +288,8 @@ static void talk_until_all_is_answered(struct talk *talk)
     room_destroy(talk->room);
 }
 
-static void without_losses_each_request_is_sent_once(void **state)
+static void without_losses_each_request_is_sent_once(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 30; round++) {
         struct talk talk = {.random = {random_next(&random)}};
@@ -300,9 +299,8 @@ static void without_losses_each_request_is_sent_once(void **state)
     }
 }
 
-static void whatever_is_lost_all_requests_are_answered_in_the_end(void **state)
+static void whatever_is_lost_all_requests_are_answered_in_the_end(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 100; round++) {
         struct talk talk = {.random = {random_next(&random)}};

@@ -47,9 +47,8 @@ static struct model warm_model(uint64_t needed_gap_ns)
     return model;
 }
 
-static void the_gap_grows_until_99_of_100_small_operations_are_fast_and_no_further(void **state)
+static void the_gap_grows_until_99_of_100_small_operations_are_fast_and_no_further(void **)
 {
-    (void)state;
     for (uint64_t needed_ns = 50 * US; needed_ns <= 1000 * US; needed_ns += 50 * US) {
         struct model model = warm_model(needed_ns);
         assert_in_range(run_small(&model, THROTTLE_READ, 10000), 1, 99);
@@ -57,26 +56,23 @@ static void the_gap_grows_until_99_of_100_small_operations_are_fast_and_no_furth
     }
 }
 
-static void pieces_that_delay_nothing_are_not_throttled(void **state)
+static void pieces_that_delay_nothing_are_not_throttled(void **)
 {
-    (void)state;
     struct model model = warm_model(0);
     run_small(&model, THROTTLE_READ, 10000);
     assert_int_equal(model.throttle.until_ns, 0);
 }
 
-static void a_program_with_one_operation_at_a_time_is_never_throttled(void **state)
+static void a_program_with_one_operation_at_a_time_is_never_throttled(void **)
 {
-    (void)state;
     struct model model = warm_model(500 * US);
     model.is_sequential = true;
     run_small(&model, THROTTLE_READ, 1000);
     assert_int_equal(model.throttle.until_ns, 0);
 }
 
-static void a_latency_that_pieces_do_not_cause_becomes_the_usual_one(void **state)
+static void a_latency_that_pieces_do_not_cause_becomes_the_usual_one(void **)
 {
-    (void)state;
     for (enum throttle_kind kind = 0; kind < THROTTLE_KIND_COUNT; kind++) { /* of writes, nothing is known yet */
         struct model model = warm_model(0);
         model.usual_ns *= 20;
@@ -85,9 +81,8 @@ static void a_latency_that_pieces_do_not_cause_becomes_the_usual_one(void **stat
     }
 }
 
-static void the_throttle_ends_with_the_small_operations_and_before_a_deadline(void **state)
+static void the_throttle_ends_with_the_small_operations_and_before_a_deadline(void **)
 {
-    (void)state;
     struct model model = warm_model(500 * US);
     run_small(&model, THROTTLE_READ, 100);
     assert_true(throttle_is_on(&model.throttle, model.now_ns + 10 * MS));

@@ -54,9 +54,8 @@ static struct outcome run(uint64_t bytes_per_s, uint64_t delay_ns, bool is_share
     return outcome;
 }
 
-static void a_small_message_waits_less_than_large_pieces_take_and_no_rate_is_lost(void **state)
+static void a_small_message_waits_less_than_large_pieces_take_and_no_rate_is_lost(void **)
 {
-    (void)state;
     static const struct {
         uint64_t bytes_per_s;
         uint64_t delay_ns;

@@ -50,9 +50,8 @@ static void remove_key(uint8_t key, enum role role)
     change(record, false);
 }
 
-static int set_up_unconfirmed(void **state)
+static int set_up_unconfirmed(void **)
 {
-    (void)state;
     memset(&world, 0, sizeof world);
     const struct key_pair own = pair_of(KEY_HOST);
     const struct allow_record records[] = {record_of(KEY_HOST, ROLE_HOST), record_of(KEY_ADMIN, ROLE_ADMIN),
@@ -71,9 +70,8 @@ static int set_up(void **state)
     return error;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     dealers_destroy(world.dealers, 0);
     tcp_server_close(world.server, 0);
     allow_unref(world.list);
@@ -150,9 +148,8 @@ static enum role echo(unsigned peer_index, size_t payload_bytes)
 
 /* ---------------------------------------------------------------- tests */
 
-static void sealed_and_open_connections_share_one_port(void **state)
+static void sealed_and_open_connections_share_one_port(void **)
 {
-    (void)state;
     const unsigned sealed = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
     for (size_t bytes = 1; bytes <= 4 << 20; bytes *= 2048) {
@@ -170,9 +167,8 @@ static void sealed_and_open_connections_share_one_port(void **state)
     assert_string_equal(figures().open_callers[0].address, "127.0.0.1");
 }
 
-static void a_dealer_of_zeromq_is_served_while_the_cluster_is_open(void **state)
+static void a_dealer_of_zeromq_is_served_while_the_cluster_is_open(void **)
 {
-    (void)state;
     void *context = zmq_ctx_new();
     void *socket = plain_socket(context, ZMQ_DEALER);
     const int patience_ms = PATIENCE_MS;
@@ -190,9 +186,8 @@ static void a_dealer_of_zeromq_is_served_while_the_cluster_is_open(void **state)
     zmq_ctx_term(context);
 }
 
-static void pings_whose_answers_nobody_reads_fill_no_queue(void **state)
+static void pings_whose_answers_nobody_reads_fill_no_queue(void **)
 {
-    (void)state;
     static const char ping[] = "\4\27\4PING\0\0sixteen letters.";
     enum { PING_COUNT = 1 << 16, PING_BYTES = sizeof ping - 1 };
     int fds[2];
@@ -214,9 +209,8 @@ static void pings_whose_answers_nobody_reads_fill_no_queue(void **state)
     close(fds[1]);
 }
 
-static void an_unlisted_key_is_refused_until_it_is_added(void **state)
+static void an_unlisted_key_is_refused_until_it_is_added(void **)
 {
-    (void)state;
     const unsigned peer = dial(world.server, KEY_STRANGER, KEY_HOST, NULL);
     AWAIT(world.denials[peer] == DENIAL_UNLISTED);
     assert_true(world.refusal_counts[REFUSAL_UNLISTED] > 0);
@@ -225,9 +219,8 @@ static void an_unlisted_key_is_refused_until_it_is_added(void **state)
     assert_int_equal(echo(peer, 1), ROLE_READ);
 }
 
-static void a_removed_key_gets_no_further_packet_through(void **state)
+static void a_removed_key_gets_no_further_packet_through(void **)
 {
-    (void)state;
     struct packet packet;
     const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     echo(peer, 1);
@@ -238,9 +231,8 @@ static void a_removed_key_gets_no_further_packet_through(void **state)
     assert_true(world.refusal_counts[REFUSAL_REMOVED] > 0);
 }
 
-static void a_new_role_applies_to_a_connected_client(void **state)
+static void a_new_role_applies_to_a_connected_client(void **)
 {
-    (void)state;
     const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     echo(peer, 1);
     change(record_of(KEY_WRITER, ROLE_READ), false);
@@ -248,9 +240,8 @@ static void a_new_role_applies_to_a_connected_client(void **state)
     assert_int_equal(echo(peer, 1), ROLE_READ);
 }
 
-static void closing_ends_open_connections_and_tells_them_why(void **state)
+static void closing_ends_open_connections_and_tells_them_why(void **)
 {
-    (void)state;
     const unsigned sealed = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
     echo(open, 1);
@@ -260,17 +251,15 @@ static void closing_ends_open_connections_and_tells_them_why(void **state)
     assert_int_equal(echo(sealed, 1), ROLE_WRITE);
 }
 
-static void a_client_does_not_show_its_key_to_an_unknown_host(void **state)
+static void a_client_does_not_show_its_key_to_an_unknown_host(void **)
 {
-    (void)state;
     const unsigned peer = dial(world.server, KEY_STRANGER, KEY_NEXT_HOST, NULL);
     AWAIT(world.denials[peer] == DENIAL_HOST_UNTRUSTED);
     assert_int_equal(world.refusal_counts[REFUSAL_UNLISTED], 0);
 }
 
-static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_its_key(void **state)
+static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_its_key(void **)
 {
-    (void)state;
     struct keyring *keyring;
     char address[ADDRESS_BYTES_MAX + 1];
     char why[NET_WHY_BYTES];
@@ -285,9 +274,8 @@ static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_it
     AWAIT(world.denials[unknown] == DENIAL_HOST_UNTRUSTED);
 }
 
-static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
+static void a_client_follows_the_rotation_of_a_hosts_key(void **)
 {
-    (void)state;
     struct keyring *keyring;
     const struct key_pair old = pair_of(KEY_HOST), next = pair_of(KEY_NEXT_HOST);
     const unsigned peer = dial(world.server, KEY_WRITER, KEY_HOST, &keyring);
@@ -302,9 +290,8 @@ static void a_client_follows_the_rotation_of_a_hosts_key(void **state)
     echo(peer, 1);
 }
 
-static void only_a_keyring_that_allows_it_reaches_a_host_without_a_key(void **state)
+static void only_a_keyring_that_allows_it_reaches_a_host_without_a_key(void **)
 {
-    (void)state;
     struct tcp_server *plain = server_on_free_port();
     struct keyring *keyring;
     const unsigned peer = dial(plain, KEY_WRITER, KEY_HOST, &keyring);
@@ -317,9 +304,8 @@ static void only_a_keyring_that_allows_it_reaches_a_host_without_a_key(void **st
     tcp_server_close(plain, 0);
 }
 
-static void an_unconfirmed_list_admits_only_admins_and_refuses_nobody(void **state)
+static void an_unconfirmed_list_admits_only_admins_and_refuses_nobody(void **)
 {
-    (void)state;
     const unsigned writer = dial(world.server, KEY_WRITER, KEY_HOST, NULL);
     const unsigned stranger = dial(world.server, KEY_STRANGER, KEY_HOST, NULL);
     const unsigned open = dial(world.server, KEY_NONE, KEY_NONE, NULL);
@@ -334,9 +320,8 @@ static void an_unconfirmed_list_admits_only_admins_and_refuses_nobody(void **sta
     AWAIT(world.denials[stranger] == DENIAL_UNLISTED);
 }
 
-static void an_address_in_use_is_named(void **state)
+static void an_address_in_use_is_named(void **)
 {
-    (void)state;
     const struct key_pair own = pair_of(KEY_HOST);
     const struct gate_options options = {.host = {"s2"}, .own = &own, .list = world.list, .refused = count_refusal};
     struct tcp_server *second;

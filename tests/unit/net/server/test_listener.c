@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -51,27 +50,24 @@ static int connect_by_ipv4(const struct listening *to)
     return fd;
 }
 
-static void the_host_may_be_a_number_a_name_an_interface_or_a_star(void **state)
+static void the_host_may_be_a_number_a_name_an_interface_or_a_star(void **)
 {
-    (void)state;
     assert_binds("tcp://127.1:*", "tcp://127.0.0.1:");
     assert_binds("tcp://localhost:*", "tcp://127.0.0.1:");
     assert_binds("tcp://lo:*", "tcp://127.0.0.1:");
     assert_binds("tcp://*:*", "tcp://0.0.0.0:");
 }
 
-static void brackets_mean_ipv6_and_may_hold_an_interface_or_a_zone(void **state)
+static void brackets_mean_ipv6_and_may_hold_an_interface_or_a_zone(void **)
 {
-    (void)state;
     skip_without_ipv6();
     assert_binds("tcp://[lo]:*", "tcp://[::1]:");
     assert_binds("tcp://[::1%lo]:*", "tcp://[::1]:");
     assert_binds("tcp://[::1%1]:*", "tcp://[::1]:");
 }
 
-static void the_unspecified_ipv6_address_takes_ipv4_too(void **state)
+static void the_unspecified_ipv6_address_takes_ipv4_too(void **)
 {
-    (void)state;
     struct listening made;
     skip_without_ipv6();
     assert_int_equal(listen_on("tcp://[::]:*", &made), AREG_OK);
@@ -79,9 +75,8 @@ static void the_unspecified_ipv6_address_takes_ipv4_too(void **state)
     close(made.fd);
 }
 
-static void an_impossible_address_gets_a_message_with_the_right_form(void **state)
+static void an_impossible_address_gets_a_message_with_the_right_form(void **)
 {
-    (void)state;
     struct listening made;
     static const char *const bad[] = {"7600",           "127.0.0.1:7600", "tcp://::1:7600", "tcp://lo:0",
                                       "tcp://lo:65536", "tcp://:7600",    "tcp://**:7600",  "tcp://[::1%]:7600"};
@@ -100,9 +95,8 @@ static bool is_shut_down(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-static void room_is_made_only_without_descriptors_and_only_by_the_newest_connection(void **state)
+static void room_is_made_only_without_descriptors_and_only_by_the_newest_connection(void **)
 {
-    (void)state;
     struct listening made;
     assert_int_equal(listen_on("tcp://127.0.0.1:*", &made), AREG_OK);
     int clients[3];

@@ -37,9 +37,8 @@ static void send_parts(void *socket, unsigned part_count, size_t part_bytes)
     free(memory);
 }
 
-static void packets_beyond_the_limits_are_dropped_and_counted(void **state)
+static void packets_beyond_the_limits_are_dropped_and_counted(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     void *context = zmq_ctx_new();
     void *socket = plain_dealer(context, server);
@@ -59,9 +58,8 @@ static void packets_beyond_the_limits_are_dropped_and_counted(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_frame_beyond_the_limit_ends_its_connection_only(void **state)
+static void a_frame_beyond_the_limit_ends_its_connection_only(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     void *context = zmq_ctx_new();
     void *hostile = plain_dealer(context, server);
@@ -80,9 +78,8 @@ static void a_frame_beyond_the_limit_ends_its_connection_only(void **state)
     tcp_server_close(server, 0);
 }
 
-static void garbage_arrives_unchanged_or_not_at_all(void **state)
+static void garbage_arrives_unchanged_or_not_at_all(void **)
 {
-    (void)state;
     struct random_source random = seeded();
     struct tcp_server *server = server_on_free_port();
     void *context = zmq_ctx_new();
@@ -117,9 +114,8 @@ static void garbage_arrives_unchanged_or_not_at_all(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_small_packet_does_not_hold_a_whole_receive_buffer(void **state)
+static void a_small_packet_does_not_hold_a_whole_receive_buffer(void **)
 {
-    (void)state;
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
     skip(); /* Their allocators have no statistics. */
 #endif
@@ -142,9 +138,8 @@ static void a_small_packet_does_not_hold_a_whole_receive_buffer(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_reply_to_a_peer_that_is_gone_is_dropped_and_counted(void **state)
+static void a_reply_to_a_peer_that_is_gone_is_dropped_and_counted(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
@@ -172,9 +167,8 @@ static void a_reply_to_a_peer_that_is_gone_is_dropped_and_counted(void **state)
     tcp_server_close(server, 0);
 }
 
-static void one_stalled_peer_does_not_keep_others_from_their_replies(void **state)
+static void one_stalled_peer_does_not_keep_others_from_their_replies(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     void *context = zmq_ctx_new();
     void *stalled = plain_dealer(context, server);
@@ -216,9 +210,8 @@ static void *end_dealers(void *arg)
     return NULL;
 }
 
-static void both_ends_may_end_amid_large_replies(void **state)
+static void both_ends_may_end_amid_large_replies(void **)
 {
-    (void)state;
     enum { ROUND_COUNT = 50, REPLY_COUNT = 40 };
     for (unsigned round = 0; round < ROUND_COUNT; round++) {
         struct tcp_server *server = server_on_free_port();
@@ -249,9 +242,8 @@ static void *wake_it(void *arg)
     return NULL;
 }
 
-static void another_thread_ends_the_wait(void **state)
+static void another_thread_ends_the_wait(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     pthread_t thread;
     for (unsigned i = 0; i < 100; i++) {
@@ -287,9 +279,8 @@ static void *receive_all(void *server)
     return NULL;
 }
 
-static void another_thread_sends_during_the_wait_and_no_packet_is_missed(void **state)
+static void another_thread_sends_during_the_wait_and_no_packet_is_missed(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     void *context = zmq_ctx_new();
     void *socket = plain_dealer(context, server);
@@ -321,9 +312,8 @@ static void another_thread_sends_during_the_wait_and_no_packet_is_missed(void **
     tcp_server_close(server, 0);
 }
 
-static void addresses_that_can_not_be_bound_are_explained(void **state)
+static void addresses_that_can_not_be_bound_are_explained(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct tcp_server *second = NULL;
     char why[NET_WHY_BYTES];
@@ -344,9 +334,8 @@ static void addresses_that_can_not_be_bound_are_explained(void **state)
 }
 
 /* ZeroMQ's thread spins for as long as a connection waits. */
-static void without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_served(void **state)
+static void without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_served(void **)
 {
-    (void)state;
     enum { CALLER_COUNT = 20 };
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
@@ -385,9 +374,8 @@ static void without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_se
     tcp_server_close(server, 0);
 }
 
-static void without_descriptors_and_connections_a_caller_is_still_accepted_and_the_shortage_is_noted(void **state)
+static void without_descriptors_and_connections_a_caller_is_still_accepted_and_the_shortage_is_noted(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct pollfd caller = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
     struct rlimit before;

@@ -43,9 +43,8 @@ static void await_quiet(struct dealers *dealers)
     }
 }
 
-static void packets_of_every_shape_travel_there_and_back(void **state)
+static void packets_of_every_shape_travel_there_and_back(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     static const size_t sizes[] = {0,    1,      33,     FRAME_COPY_BYTES_MAX - 1, FRAME_COPY_BYTES_MAX, 8191,
@@ -91,9 +90,8 @@ static void note_freed(void *memory, void *arg)
     watched->is_freed = true;
 }
 
-static void large_payloads_are_lent_and_given_back(void **state)
+static void large_payloads_are_lent_and_given_back(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     enum { BYTES = 1 << 20 };
@@ -111,9 +109,8 @@ static void large_payloads_are_lent_and_given_back(void **state)
     free(watched.memory);
 }
 
-static void packets_for_a_host_that_is_down_are_dropped_not_kept(void **state)
+static void packets_for_a_host_that_is_down_are_dropped_not_kept(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     char address[ADDRESS_BYTES_MAX + 1];
@@ -140,9 +137,8 @@ static void packets_for_a_host_that_is_down_are_dropped_not_kept(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_stalled_host_pins_a_bounded_number_of_bytes(void **state)
+static void a_stalled_host_pins_a_bounded_number_of_bytes(void **)
 {
-    (void)state;
     void *context = zmq_ctx_new();
     void *stalled = plain_socket(context, ZMQ_ROUTER);
     char address[ADDRESS_BYTES_MAX + 1];
@@ -169,9 +165,8 @@ static void a_stalled_host_pins_a_bounded_number_of_bytes(void **state)
     zmq_ctx_term(context);
 }
 
-static void one_descriptor_stands_for_input_timers_and_the_callers_own_work(void **state)
+static void one_descriptor_stands_for_input_timers_and_the_callers_own_work(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     struct packet packet;
@@ -212,9 +207,8 @@ static void one_descriptor_stands_for_input_timers_and_the_callers_own_work(void
     tcp_server_close(server, 0);
 }
 
-static void sending_does_not_swallow_the_news_of_a_reply(void **state)
+static void sending_does_not_swallow_the_news_of_a_reply(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     struct packet packet;
@@ -242,9 +236,8 @@ static void sending_does_not_swallow_the_news_of_a_reply(void **state)
 }
 
 /** Bursts both ways in one thread: every packet arrives although ZeroMQ signals only once, and late. */
-static void no_packet_is_overlooked_in_bursts(void **state)
+static void no_packet_is_overlooked_in_bursts(void **)
 {
-    (void)state;
     enum { HOST_COUNT = 3, ROUND_COUNT = 200, BURST = 40 };
     struct tcp_server *servers[HOST_COUNT];
     struct dealers *dealers = NULL;
@@ -280,9 +273,8 @@ static void no_packet_is_overlooked_in_bursts(void **state)
         tcp_server_close(servers[i], 0);
 }
 
-static void what_is_queued_leaves_before_a_lingering_end(void **state)
+static void what_is_queued_leaves_before_a_lingering_end(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     struct packet packet;
@@ -299,9 +291,8 @@ static void what_is_queued_leaves_before_a_lingering_end(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(void **state)
+static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(void **)
 {
-    (void)state;
     struct tcp_server *servers[] = {server_on_free_port(), server_on_free_port()};
     struct dealers *dealers = dealers_to(servers[0]);
     struct packet packet;
@@ -322,9 +313,8 @@ static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(v
     tcp_server_close(servers[1], 0);
 }
 
-static void a_host_is_found_by_its_name(void **state)
+static void a_host_is_found_by_its_name(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
@@ -364,9 +354,8 @@ int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo
     return atomic_fetch_add(&unknown_count, 1) == 0 ? EAI_NONAME : __real_getaddrinfo("127.0.0.1", port, hints, found);
 }
 
-static void an_unknown_name_is_looked_up_again(void **state)
+static void an_unknown_name_is_looked_up_again(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
@@ -379,9 +368,8 @@ static void an_unknown_name_is_looked_up_again(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_host_that_is_connected_lacks_no_descriptor(void **state)
+static void a_host_that_is_connected_lacks_no_descriptor(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     char address[ADDRESS_BYTES_MAX + 1];
@@ -404,9 +392,8 @@ static void a_host_that_is_connected_lacks_no_descriptor(void **state)
     tcp_server_close(server, 0);
 }
 
-static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
+static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = dealers_to(server);
     struct packet packet;
@@ -428,9 +415,8 @@ static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_host_is_found_again_after_a_protocol_error(void **state)
+static void a_host_is_found_again_after_a_protocol_error(void **)
 {
-    (void)state;
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t name_bytes = sizeof name;
     const int one = 1;
@@ -463,9 +449,8 @@ static void a_host_is_found_again_after_a_protocol_error(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_closed_socket_that_a_child_still_has_signals_nothing(void **state)
+static void a_closed_socket_that_a_child_still_has_signals_nothing(void **)
 {
-    (void)state;
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
@@ -485,9 +470,8 @@ static void a_closed_socket_that_a_child_still_has_signals_nothing(void **state)
     tcp_server_close(server, 0);
 }
 
-static void a_new_host_takes_the_lowest_free_number(void **state)
+static void a_new_host_takes_the_lowest_free_number(void **)
 {
-    (void)state;
     struct tcp_server *servers[3];
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
@@ -513,9 +497,8 @@ static void a_new_host_takes_the_lowest_free_number(void **state)
         tcp_server_close(servers[i], 0);
 }
 
-static void bad_addresses_are_refused(void **state)
+static void bad_addresses_are_refused(void **)
 {
-    (void)state;
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     static const char *const bad[] = {"",           "tcp://",         "127.0.0.1:7600", "tcp://h1",

@@ -12,9 +12,8 @@ static struct slice heard_by(enum end end)
     return slice_borrow(talk.said[!end].at, talk.said[!end].bytes);
 }
 
-static void both_ends_learn_the_others_key_however_the_bytes_are_cut(void **state)
+static void both_ends_learn_the_others_key_however_the_bytes_are_cut(void **)
 {
-    (void)state;
     for (size_t cut_bytes = 1; cut_bytes <= NOISE_SECOND_BYTES; cut_bytes++) {
         struct handshake client, host;
         talk_begin(&client, END_CLIENT, &talk.keys[END_CLIENT], 10);
@@ -31,9 +30,8 @@ static void both_ends_learn_the_others_key_however_the_bytes_are_cut(void **stat
     }
 }
 
-static void no_end_is_proved_after_any_flipped_bit(void **state)
+static void no_end_is_proved_after_any_flipped_bit(void **)
 {
-    (void)state;
     for (enum end end = END_CLIENT; end <= END_HOST; end++) {
         uint8_t *at = talk.said[!end].at;
         for (size_t bit = 0; bit < 8 * talk.said[!end].bytes; bit++) {
@@ -47,9 +45,8 @@ static void no_end_is_proved_after_any_flipped_bit(void **state)
     }
 }
 
-static void a_recorded_handshake_cannot_be_replayed_to_either_end(void **state)
+static void a_recorded_handshake_cannot_be_replayed_to_either_end(void **)
 {
-    (void)state;
     for (enum end end = END_CLIENT; end <= END_HOST; end++) {
         struct handshake handshake;
         talk_begin(&handshake, end, &talk.keys[end], 99);
@@ -58,16 +55,14 @@ static void a_recorded_handshake_cannot_be_replayed_to_either_end(void **state)
     }
 }
 
-static void a_listener_sees_neither_public_key(void **state)
+static void a_listener_sees_neither_public_key(void **)
 {
-    (void)state;
     for (enum end end = END_CLIENT; end <= END_HOST; end++)
         assert_null(memmem(talk.said[end].at, talk.said[end].bytes, talk.keys[end].public.bytes, 8));
 }
 
-static void the_greeting_of_zeromq_means_an_open_connection_at_both_ends(void **state)
+static void the_greeting_of_zeromq_means_an_open_connection_at_both_ends(void **)
 {
-    (void)state;
     uint8_t hello[ZMTP_HELLO_BYTES];
     zmtp_print_hello(hello);
     for (enum end end = END_CLIENT; end <= END_HOST; end++) {

@@ -12,9 +12,8 @@
 
 #include <cmocka.h>
 
-static void a_number_is_taken_as_it_is(void **state)
+static void a_number_is_taken_as_it_is(void **)
 {
-    (void)state;
     static const char *const addresses[] = {"tcp://127.0.0.1:7600", "tcp://[::1]:7600", "tcp://10.0.0.1:1"};
     for (unsigned i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
         struct numbers numbers;
@@ -24,9 +23,8 @@ static void a_number_is_taken_as_it_is(void **state)
     }
 }
 
-static void a_name_is_no_number(void **state)
+static void a_name_is_no_number(void **)
 {
-    (void)state;
     static const char *const addresses[] = {"tcp://localhost:7600", "tcp://10.example:7600", "tcp://1.2.3:7600"};
     for (unsigned i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
         struct numbers numbers;
@@ -34,9 +32,8 @@ static void a_name_is_no_number(void **state)
     }
 }
 
-static void a_name_is_looked_up_on_another_thread(void **state)
+static void a_name_is_looked_up_on_another_thread(void **)
 {
-    (void)state;
     struct lookup *lookup = lookup_start("tcp://localhost:7600");
     assert_non_null(lookup);
     struct pollfd polled = {.fd = lookup_fd(lookup), .events = POLLIN};
@@ -50,9 +47,8 @@ static void a_name_is_looked_up_on_another_thread(void **state)
     lookup_drop(lookup);
 }
 
-static void an_answer_that_nobody_waits_for_is_dropped(void **state)
+static void an_answer_that_nobody_waits_for_is_dropped(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         struct lookup *lookup = lookup_start("tcp://localhost:7600");
         assert_non_null(lookup);

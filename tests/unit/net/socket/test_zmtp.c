@@ -134,9 +134,8 @@ static void assert_all_heard(const struct heard *heard)
     assert_int_equal(heard->ping_count, PACKET_COUNT);
 }
 
-static void what_a_host_says_means_the_same_however_it_is_cut(void **state)
+static void what_a_host_says_means_the_same_however_it_is_cut(void **)
 {
-    (void)state;
     const struct speech speech = whole_speech();
     for (size_t cut_bytes = 1; cut_bytes <= speech.bytes; cut_bytes += 1 + cut_bytes / 100) {
         struct zmtp_reader reader;
@@ -152,9 +151,8 @@ static void what_a_host_says_means_the_same_however_it_is_cut(void **state)
     free(speech.at);
 }
 
-static void a_frame_may_be_read_straight_to_its_place(void **state)
+static void a_frame_may_be_read_straight_to_its_place(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     const struct speech speech = whole_speech();
     for (unsigned round = 0; round < 200; round++) {
@@ -182,9 +180,8 @@ static void a_frame_may_be_read_straight_to_its_place(void **state)
     free(speech.at);
 }
 
-static void a_payload_comes_to_the_place_that_was_offered_if_it_fits(void **state)
+static void a_payload_comes_to_the_place_that_was_offered_if_it_fits(void **)
 {
-    (void)state;
     enum { PLACE_BYTES = 100, PLACE_AT = 10 };
     static const size_t sizes[] = {1, PLACE_BYTES - 1, PLACE_BYTES, PLACE_BYTES + 1};
     for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -237,9 +234,8 @@ static enum zmtp_news last_news_of(const struct speech *speech)
     return news;
 }
 
-static void what_no_host_says_is_broken(void **state)
+static void what_no_host_says_is_broken(void **)
 {
-    (void)state;
     static const struct {
         const char *at;
         size_t bytes;
@@ -261,9 +257,8 @@ static void what_no_host_says_is_broken(void **state)
     }
 }
 
-static void nobody_but_a_host_is_talked_to(void **state)
+static void nobody_but_a_host_is_talked_to(void **)
 {
-    (void)state;
     enum { SIGNATURE_AT = 0, VERSION_AT = 10, SECURITY_AT = 12, COMMAND_AT = 64 + 3 };
     static const size_t changed[] = {SIGNATURE_AT, VERSION_AT, SECURITY_AT, COMMAND_AT};
     for (unsigned i = 0; i < sizeof changed / sizeof changed[0]; i++) {
@@ -275,9 +270,8 @@ static void nobody_but_a_host_is_talked_to(void **state)
     }
 }
 
-static void a_packet_has_only_so_many_parts(void **state)
+static void a_packet_has_only_so_many_parts(void **)
 {
-    (void)state;
     struct speech speech = {0};
     say_hello(&speech);
     for (unsigned i = 0; i < 1 + PACKET_MESSAGE_COUNT_MAX; i++)

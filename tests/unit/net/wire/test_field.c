@@ -319,9 +319,8 @@ static void nesting_is_limited(void **state)
     assert_string_equal(reader.why, "nested too deeply");
 }
 
-static void a_reader_that_failed_gives_nothing_more_and_keeps_its_first_reason(void **state)
+static void a_reader_that_failed_gives_nothing_more_and_keeps_its_first_reason(void **)
 {
-    (void)state;
     struct tight tight = tight_on((const uint8_t *)"\x93\x01\xc3\x05\x06", 5);
     assert_int_equal(field_open_array(&tight.reader, "array"), 3);
     assert_int_equal(field_get_number(&tight.reader, 9, "number"), 1);
@@ -336,9 +335,8 @@ static void a_reader_that_failed_gives_nothing_more_and_keeps_its_first_reason(v
     free(tight.bytes);
 }
 
-static void reading_past_the_end_of_an_array_fails_and_does_not_read_what_follows(void **state)
+static void reading_past_the_end_of_an_array_fails_and_does_not_read_what_follows(void **)
 {
-    (void)state;
     struct tight tight = tight_on((const uint8_t *)"\x91\x01\xc0\x02", 4);
     field_open_array(&tight.reader, "array");
     assert_int_equal(field_get_number(&tight.reader, 9, "number"), 1);

@@ -60,9 +60,8 @@ static void assert_valid(struct packet *packet, uint32_t expected_version, const
     assert_line_equal(&line, expected);
 }
 
-static void a_line_without_its_last_field_is_one_of_an_older_release(void **state)
+static void a_line_without_its_last_field_is_one_of_an_older_release(void **)
 {
-    (void)state;
     static const uint8_t bytes[] = {0x99, 1, 2, 3, 4, 5, 6, 7, 8, 9};
     const struct packet_line expected = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0, false, false};
     struct field_reader reader = field_reader_on(slice_borrow(bytes, sizeof bytes));
@@ -162,9 +161,8 @@ static enum areg_error validate_notation(const char *notation, uint32_t *version
     return error;
 }
 
-static void a_line_that_is_none_is_refused(void **state)
+static void a_line_that_is_none_is_refused(void **)
 {
-    (void)state;
     static const char *const notations[] = {
         "",
         "[\"areg\" 2]",
@@ -184,9 +182,8 @@ static void a_line_that_is_none_is_refused(void **state)
     }
 }
 
-static void a_later_line_may_have_more_fields_and_a_later_version_is_told(void **state)
+static void a_later_line_may_have_more_fields_and_a_later_version_is_told(void **)
 {
-    (void)state;
     uint32_t version;
     const char *why;
     assert_int_equal(validate_notation("[\"areg\" 2 \"new\"] [1 2 3 4 5 6 7 8 9 10 1 0 {}]", &version, &why), AREG_OK);

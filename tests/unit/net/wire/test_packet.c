@@ -255,9 +255,8 @@ static void the_largest_message_fits_a_packet(void **state)
     packet_fini(&fixture->packet);
 }
 
-static void a_destroyed_writer_drops_the_references_it_holds(void **state)
+static void a_destroyed_writer_drops_the_references_it_holds(void **)
 {
-    (void)state;
     struct packet_writer *writer = packet_writer_create();
     assert_non_null(writer);
     struct buffer *payload = buffer_create(10);

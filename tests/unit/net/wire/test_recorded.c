@@ -272,16 +272,14 @@ static void assert_request(const struct request *request, const char *fields)
     assert_fields(&second, REQUEST_HEAD_COUNT, fields);
 }
 
-static void requests_have_their_recorded_fields(void **state)
+static void requests_have_their_recorded_fields(void **)
 {
-    (void)state;
     for (size_t i = 0; i < REQUEST_COUNT; i++)
         assert_request(&requests[i].request, requests[i].fields);
 }
 
-static void a_put_with_a_lineage_has_the_smallest_dead_tag_before_its_optional_fields(void **state)
+static void a_put_with_a_lineage_has_the_smallest_dead_tag_before_its_optional_fields(void **)
 {
-    (void)state;
     struct lineage root;
     struct request put = PUT();
     lineage_init_root(&root, (struct tag){0, 1});
@@ -292,9 +290,8 @@ static void a_put_with_a_lineage_has_the_smallest_dead_tag_before_its_optional_f
     assert_request(&put, "[[7 8] 9 10 11 0 #48] [1 2] f f 5");
 }
 
-static void replies_have_their_recorded_fields(void **state)
+static void replies_have_their_recorded_fields(void **)
 {
-    (void)state;
     for (size_t i = 0; i < REPLY_COUNT; i++) {
         uint8_t room[2][ROOM_BYTES];
         struct bytes_writer first = bytes_writer_on(room[0], ROOM_BYTES);
@@ -312,9 +309,8 @@ static void replies_have_their_recorded_fields(void **state)
     }
 }
 
-static void every_kind_and_every_status_is_recorded(void **state)
+static void every_kind_and_every_status_is_recorded(void **)
 {
-    (void)state;
     bool has_request[MESSAGE_KIND_MAX + 1] = {false};
     bool has_reply[MESSAGE_KIND_MAX + 1] = {false};
     bool has_status[REPLY_STATUS_MAX + 1] = {false};

@@ -214,9 +214,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     notation_assert_accepted(read_reply, good, sizeof good / sizeof good[0]);
 }
 
-static void a_head_that_is_not_right_is_refused(void **state)
+static void a_head_that_is_not_right_is_refused(void **)
 {
-    (void)state;
     static const struct refused_notation refused[] = {
         {"7", "a reply is not an array"},
         {"[]", "a field is missing"},
@@ -263,9 +262,8 @@ static void a_head_that_is_not_right_is_refused(void **state)
     notation_assert_refused(read_reply, refused, sizeof refused / sizeof refused[0]);
 }
 
-static void a_body_that_is_not_right_is_refused(void **state)
+static void a_body_that_is_not_right_is_refused(void **)
 {
-    (void)state;
     static const struct refused_notation refused[] = {
         {"[1 1 2 0 0 - - \"s1\" 0 0]", "a field is missing"},
         {"[1 1 2 0 0 - - #2 0 0 0 9]", "the host's id is malformed or too long"},
@@ -324,9 +322,8 @@ static void a_body_that_is_not_right_is_refused(void **state)
 }
 
 /* As many as there may be, and one more. */
-static void entries_are_limited(void **state)
+static void entries_are_limited(void **)
 {
-    (void)state;
     char notation[4096];
     for (unsigned count = ENTRY_COUNT_MAX; count <= ENTRY_COUNT_MAX + 1; count++) {
         int bytes = snprintf(notation, sizeof notation, "[3 1 2 0 0 - - [0 0] [0 0] [");

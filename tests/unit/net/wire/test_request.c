@@ -115,9 +115,8 @@ static void an_entry_without_attributes_has_no_time_left(void **state)
     assert_non_null(entry_problem(&entry));
 }
 
-static void only_a_value_can_be_an_intent(void **state)
+static void only_a_value_can_be_an_intent(void **)
 {
-    (void)state;
     struct lineage lineage;
     struct entry entry = {.tag = {1, 1}};
     lineage_init_first(&lineage, TAG_ZERO, entry.tag);
@@ -134,9 +133,8 @@ static void read_request(struct field_reader *reader)
     request_get(reader, &request);
 }
 
-static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **state)
+static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **)
 {
-    (void)state;
     static const char *const good[] = {
         "[1 0 0 0 #16 #0 - - t]",
         "[1 0 0 0 #16 #0 - - t - 5 #0 -7 ~ ! \"new\" [[]] {}]",
@@ -177,9 +175,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     notation_assert_accepted(read_request, good, sizeof good / sizeof good[0]);
 }
 
-static void a_head_that_is_not_right_is_refused(void **state)
+static void a_head_that_is_not_right_is_refused(void **)
 {
-    (void)state;
     static const struct refused_notation refused[] = {
         {"7", "a request is not an array"},
         {"{}", "a request is not an array"},
@@ -245,9 +242,8 @@ static void a_head_that_is_not_right_is_refused(void **state)
     notation_assert_refused(read_request, refused, sizeof refused / sizeof refused[0]);
 }
 
-static void a_body_that_is_not_right_is_refused(void **state)
+static void a_body_that_is_not_right_is_refused(void **)
 {
-    (void)state;
     static const struct refused_notation refused[] = {
         {"[1 1 2 3 #16 #0 - -]", "a field is missing"},
         {"[1 1 2 3 #16 #0 - - 1]", "`wants cluster` is not a boolean"},

@@ -29,9 +29,8 @@ struct fixture {
 /* ---------------------------------------------------------------- the seal itself */
 
 /* The sums are those of Debian's libxxhash. */
-static void the_seal_is_xxh3_big_endian(void **state)
+static void the_seal_is_xxh3_big_endian(void **)
 {
-    (void)state;
     static const uint8_t sealed_nothing[] = {0x2d, 0x06, 0x80, 0x05, 0x38, 0xd3, 0x94, 0xc2};
     static const uint8_t sealed_areg[] = {'a', 'r', 'e', 'g', 0x9e, 0x74, 0xaa, 0x88, 0x6c, 0xd9, 0x88, 0xaf};
     uint8_t room[4 + SEAL_BYTES] = "areg";

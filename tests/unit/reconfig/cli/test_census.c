@@ -35,9 +35,8 @@ static const char *printed(enum form form)
     return form == FORM_JSON ? text + strlen("{") : text;
 }
 
-static void a_count_is_exact_until_two_hosts_may_count_the_same_registers(void **state)
+static void a_count_is_exact_until_two_hosts_may_count_the_same_registers(void **)
 {
-    (void)state;
     reported_init(&cluster, "rs:5,3");
     assert_string_equal(printed(FORM_TEXT), "data: no fragment is known to be damaged or missing\n");
     reported_set(&cluster, 0, "\"0\":{\"missing\":50,\"missing_s\":1}", "", "");
@@ -53,9 +52,8 @@ static void a_count_is_exact_until_two_hosts_may_count_the_same_registers(void *
     assert_string_equal(printed(FORM_TEXT), "data: at least 9 registers lack fragments\n");
 }
 
-static void only_selected_shards_count_and_a_host_that_catches_up_may_lack_more(void **state)
+static void only_selected_shards_count_and_a_host_that_catches_up_may_lack_more(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     reported_set(&cluster, 0, "\"0\":{\"lost\":3},\"1\":{\"is_catching_up\":true,\"missing\":1},\"7\":{\"lost\":1}",
                  KEY("a", "lost"), "");
@@ -81,9 +79,8 @@ static void lost_values_are_named_once_and_escaped(void **state)
     assert_non_null(strstr(printed(FORM_TEXT), "and 5 more lost"));
 }
 
-static void damage_that_a_repair_has_left_although_all_members_are_up_gets_advice(void **state)
+static void damage_that_a_repair_has_left_although_all_members_are_up_gets_advice(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     reported_set(&cluster, 0, "\"0\":{\"damaged\":1}", KEY("a", "damaged"), "");
     assert_non_null(strstr(printed(FORM_TEXT), "\n  damaged: \"a\"\n  an interrupted write cannot be repaired"));
@@ -91,9 +88,8 @@ static void damage_that_a_repair_has_left_although_all_members_are_up_gets_advic
     assert_null(strstr(printed(FORM_TEXT), "interrupted"));
 }
 
-static void members_that_are_away_are_named_as_not_checked(void **state)
+static void members_that_are_away_are_named_as_not_checked(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     reported_set(&cluster, 0, "\"0\":{\"lost\":1}", "", "");
     cluster.hosts[2].is_up = false;
@@ -102,9 +98,8 @@ static void members_that_are_away_are_named_as_not_checked(void **state)
                                             "  not checked: s2 (not serving)\n");
 }
 
-static void hosts_that_are_too_old_are_named_as_not_checked(void **state)
+static void hosts_that_are_too_old_are_named_as_not_checked(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:2");
     cluster.hosts[0].is_too_old = true;
     assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (not serving)"));
@@ -113,9 +108,8 @@ static void hosts_that_are_too_old_are_named_as_not_checked(void **state)
     assert_string_equal(printed(FORM_SCRUBS), "");
 }
 
-static void the_oldest_scrub_is_shown_once_every_host_has_finished_one(void **state)
+static void the_oldest_scrub_is_shown_once_every_host_has_finished_one(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:2");
     assert_string_equal(printed(FORM_SCRUBS), "scrub: none has finished yet\n");
     reported_set(&cluster, 0, "", "", "\"scrub\":{\"age_s\":5,\"every_s\":0}");

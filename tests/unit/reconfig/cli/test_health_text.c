@@ -51,9 +51,8 @@ static bool advises_to_empty(unsigned register_count)
     return strstr(warnings(), "move its data directory aside") != NULL;
 }
 
-static void nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster(void **state)
+static void nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster(void **)
 {
-    (void)state;
     assert_true(advises_to_empty(0));
     assert_false(advises_to_empty(1));
 }

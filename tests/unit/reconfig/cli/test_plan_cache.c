@@ -89,9 +89,8 @@ static void a_plan_is_read_as_it_was_written(void **state)
     assert_int_equal(cached_plan_write(&nowhere, &plan, why), AREG_EIO);
 }
 
-static void the_largest_plan_fits_its_file(void **state)
+static void the_largest_plan_fits_its_file(void **)
 {
-    (void)state;
     struct cached_plan plan = {.base_count = SHARD_COUNT_MAX, .word_count = CHANGE_WORD_COUNT_MAX};
     char word[HOST_ID_BYTES_MAX + 1 + ADDRESS_BYTES_MAX + 1];
     memset(word, 'x', sizeof word - 1);
@@ -112,9 +111,8 @@ static void the_largest_plan_fits_its_file(void **state)
     free(plan.bases);
 }
 
-static void a_plan_that_was_cut_off_is_none(void **state)
+static void a_plan_that_was_cut_off_is_none(void **)
 {
-    (void)state;
     struct cached_base bases[2];
     const struct cached_plan plan = example(bases);
     char text[1024];
@@ -127,9 +125,8 @@ static void a_plan_that_was_cut_off_is_none(void **state)
     }
 }
 
-static void a_damaged_plan_is_refused_or_another_plan_but_never_trouble(void **state)
+static void a_damaged_plan_is_refused_or_another_plan_but_never_trouble(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct cached_base bases[2];
     const struct cached_plan plan = example(bases);
@@ -216,9 +213,8 @@ static void lines_that_are_no_configurations_are_passed_over(void **state)
     fixture_destroy(fixture);
 }
 
-static void a_saved_plan_is_flushed(void **state)
+static void a_saved_plan_is_flushed(void **)
 {
-    (void)state;
     char folder[] = "/tmp/areg-kept.XXXXXX";
     char path[64];
     char why[CONSOLE_WHY_BYTES];

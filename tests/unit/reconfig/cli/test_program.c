@@ -7,9 +7,8 @@
 
 #include <cmocka.h>
 
-static void rates_are_sizes_with_or_without_per_second(void **state)
+static void rates_are_sizes_with_or_without_per_second(void **)
 {
-    (void)state;
     static const struct {
         const char *text;
         uint64_t bytes_per_s;
@@ -22,9 +21,8 @@ static void rates_are_sizes_with_or_without_per_second(void **state)
     }
 }
 
-static void anything_else_is_refused(void **state)
+static void anything_else_is_refused(void **)
 {
-    (void)state;
     static const char *const texts[] = {"",
                                         "/s",
                                         "fast",

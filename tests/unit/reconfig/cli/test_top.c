@@ -27,9 +27,8 @@ static struct host_rates rates_after(const char *status)
     return host_rates_between(&before, &after);
 }
 
-static void rates_and_latencies_are_those_between_two_readings(void **state)
+static void rates_and_latencies_are_those_between_two_readings(void **)
 {
-    (void)state;
     const struct host_rates rates =
         rates_after("{\"uptime_s\":60,\"service\":{\"gets\":1100,\"read_us\":[0,0,0,0,50,0,0,50,0,0,9999]}}");
     assert_float_equal(rates.per_s[COUNTER_GETS], 10, 0.01);
@@ -38,9 +37,8 @@ static void rates_and_latencies_are_those_between_two_readings(void **state)
     assert_true(isnan(rates.per_s[COUNTER_PUTS]) && isnan(rates.p99_us[TIMING_PUT])); /* as of a former release */
 }
 
-static void another_run_of_the_host_gives_no_rates(void **state)
+static void another_run_of_the_host_gives_no_rates(void **)
 {
-    (void)state;
     static const char *const statuses[] = {
         "{\"uptime_s\":60,\"service\":{\"gets\":5,\"read_us\":[0,0,0,0,0,0,0,0,0,0,9999]}}",
         "{\"uptime_s\":60,\"service\":{\"gets\":2000,\"read_us\":[7]}}",
@@ -99,9 +97,8 @@ static char *screen_of(struct top_window *window)
     return text;
 }
 
-static void the_screen_fits_a_terminal_of_any_size(void **state)
+static void the_screen_fits_a_terminal_of_any_size(void **)
 {
-    (void)state;
     for (unsigned columns = 1; columns < 200; columns += 13)
         for (unsigned rows = 1; rows < 500; rows += 1 + rows / 8) {
             char *text = screen_of(&(struct top_window){.size = {columns, rows}});
@@ -114,9 +111,8 @@ static void the_screen_fits_a_terminal_of_any_size(void **state)
         }
 }
 
-static void eighty_columns_show_every_figure_and_what_needs_attention(void **state)
+static void eighty_columns_show_every_figure_and_what_needs_attention(void **)
 {
-    (void)state;
     struct top_window window = {.size = {80, 24}};
     char *text = screen_of(&window);
     assert_non_null(strstr(text, "unavailable, 256 of 256 members up, at 00:00:00Z\npool 0000000~00000063 (rs:32,16)"));
@@ -132,9 +128,8 @@ static void eighty_columns_show_every_figure_and_what_needs_attention(void **sta
     free(text);
 }
 
-static void the_footer_has_the_whole_command_or_none(void **state)
+static void the_footer_has_the_whole_command_or_none(void **)
 {
-    (void)state;
     static const char command[] = "areg-reconfig status --seeds tcp://127.0.0.1:7600";
     for (unsigned columns = 80; columns <= 120; columns += 40) {
         char *text = screen_of(&(struct top_window){.size = {columns, 24}, .status_command = command});

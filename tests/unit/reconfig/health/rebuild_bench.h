@@ -99,9 +99,8 @@ static inline void commit(void)
     }
 }
 
-static inline int stop(void **state)
+static inline int stop(void **)
 {
-    (void)state;
     if (bench.map)
         map_edit_fini(&bench.edit);
     map_unref(bench.map);

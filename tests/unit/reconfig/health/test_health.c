@@ -52,9 +52,8 @@ static bool has_quorum(struct code code, uint32_t up)
     return 2 * voters_count((struct voters){up}) >= code.n + code.k;
 }
 
-static void a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it(void **state)
+static void a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "rs:6,2", "repl:3",  "repl:4", "repl:1",
                                         "rs:4,4", "rs:7,3", "ldr:3,3", "ldr:1,4"};
     for (size_t c = 0; c < sizeof codes / sizeof codes[0]; c++) {
@@ -75,9 +74,8 @@ static void a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it(voi
     }
 }
 
-static void a_pending_configuration_needs_its_own_quorum_too(void **state)
+static void a_pending_configuration_needs_its_own_quorum_too(void **)
 {
-    (void)state;
     const struct shard shard = {
         .has_current = true, .current = config_of("rs:5,3", 0), .has_pending = true, .pending = config_of("repl:3", 4)};
     assert_int_equal(health_with(&shard, 0x7F), HEALTH_GOOD);
@@ -88,9 +86,8 @@ static void a_pending_configuration_needs_its_own_quorum_too(void **state)
     assert_int_equal(health_with(&shard, 0x6F), HEALTH_AT_RISK); /* s4, of both */
 }
 
-static void a_member_adds_no_tolerance_while_a_configuration_names_its_old_address(void **state)
+static void a_member_adds_no_tolerance_while_a_configuration_names_its_old_address(void **)
 {
-    (void)state;
     struct shard shard = {
         .has_current = true, .current = config_of("repl:5", 0), .has_pending = true, .pending = config_of("repl:5", 0)};
     struct host_asked hosts[HOST_MAX];
@@ -106,9 +103,8 @@ static void a_member_adds_no_tolerance_while_a_configuration_names_its_old_addre
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).read_spare_count, 2);
 }
 
-static void strangers_and_hosts_that_lost_their_disks_do_not_count(void **state)
+static void strangers_and_hosts_that_lost_their_disks_do_not_count(void **)
 {
-    (void)state;
     struct shard shard = {.has_current = true, .current = config_of("repl:3", 0)};
     struct host_asked hosts[HOST_MAX];
     make_hosts(hosts, 0xFF);
@@ -125,9 +121,8 @@ static void strangers_and_hosts_that_lost_their_disks_do_not_count(void **state)
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).health, HEALTH_GOOD);
 }
 
-static void a_host_that_does_not_know_the_configuration_takes_no_part(void **state)
+static void a_host_that_does_not_know_the_configuration_takes_no_part(void **)
 {
-    (void)state;
     struct shard shard = {.has_current = true, .current = config_of("repl:3", 0)};
     struct host_asked hosts[HOST_MAX];
     make_hosts(hosts, 0xFF);
@@ -153,9 +148,8 @@ static void a_host_that_does_not_know_the_configuration_takes_no_part(void **sta
     hosts_fini(hosts, HOST_MAX);
 }
 
-static void hosts_that_are_to_be_stopped_count_as_down_once(void **state)
+static void hosts_that_are_to_be_stopped_count_as_down_once(void **)
 {
-    (void)state;
     const struct shard shard = {.has_current = true, .current = config_of("rs:5,3", 0)};
     struct host_asked hosts[HOST_MAX];
     make_hosts(hosts, 0xFF);
@@ -170,9 +164,8 @@ static void hosts_that_are_to_be_stopped_count_as_down_once(void **state)
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, stopped, 3).health, HEALTH_STOPPED);
 }
 
-static void a_shard_that_nobody_tells_of_is_unavailable(void **state)
+static void a_shard_that_nobody_tells_of_is_unavailable(void **)
 {
-    (void)state;
     struct shard shard = {.error = AREG_EUNAVAIL};
     assert_int_equal(health_with(&shard, 0xFF), HEALTH_STOPPED);
     shard.has_current = true;
@@ -207,9 +200,8 @@ static enum health health_for(int spare_count, bool is_whole)
     return is_whole ? HEALTH_GOOD : HEALTH_DEGRADED;
 }
 
-static void every_mix_of_down_and_full_members_is_judged_right_with_every_code(void **state)
+static void every_mix_of_down_and_full_members_is_judged_right_with_every_code(void **)
 {
-    (void)state;
     for (unsigned c = 0; code_sample(c); c++) {
         const struct shard shard = {.has_current = true, .current = config_of(code_sample(c), 0)};
         const uint32_t all = voters_all(shard.current.code.n).bits;
@@ -241,9 +233,8 @@ static bool is_full_with(const char *code, unsigned member_index, uint64_t free_
     return health_is_full(config_of(code, 0).code, member_index, &host);
 }
 
-static void a_member_is_full_when_its_part_of_the_largest_value_does_not_fit(void **state)
+static void a_member_is_full_when_its_part_of_the_largest_value_does_not_fit(void **)
 {
-    (void)state;
     assert_false(is_full_with("rs:6,4", 0, 4 << 20));
     assert_true(is_full_with("rs:6,4", 0, (4 << 20) - 1));
     assert_true(is_full_with("repl:3", 0, (16 << 20) - 1));
@@ -251,9 +242,8 @@ static void a_member_is_full_when_its_part_of_the_largest_value_does_not_fit(voi
     assert_true(is_full_with("ldr:3,3", 3, 1 << 20));
 }
 
-static void a_small_quota_is_full_when_half_of_it_is_used(void **state)
+static void a_small_quota_is_full_when_half_of_it_is_used(void **)
 {
-    (void)state;
     const struct code code = config_of("repl:3", 0).code;
     struct host_asked host = {.status = {.quota_bytes = {true, 4 << 20}, .free_bytes = {true, 2 << 20}}};
     assert_false(health_is_full(code, 0, &host));
@@ -261,9 +251,8 @@ static void a_small_quota_is_full_when_half_of_it_is_used(void **state)
     assert_true(health_is_full(code, 0, &host));
 }
 
-static void during_a_change_only_the_new_members_need_room(void **state)
+static void during_a_change_only_the_new_members_need_room(void **)
 {
-    (void)state;
     const struct shard shard = {
         .has_current = true, .current = config_of("repl:3", 0), .has_pending = true, .pending = config_of("repl:3", 3)};
     struct host_asked hosts[HOST_MAX];
@@ -277,9 +266,8 @@ static void during_a_change_only_the_new_members_need_room(void **state)
     assert_int_equal(health.change, CHANGE_BLOCKED);
 }
 
-static void nearly_full_members_that_share_their_fragments_block_no_change(void **state)
+static void nearly_full_members_that_share_their_fragments_block_no_change(void **)
 {
-    (void)state;
     const struct shard shard = {
         .has_current = true, .current = config_of("rs:5,3", 0), .has_pending = true, .pending = config_of("rs:6,3", 0)};
     struct host_asked hosts[HOST_MAX];
@@ -290,9 +278,8 @@ static void nearly_full_members_that_share_their_fragments_block_no_change(void 
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_BLOCKED);
 }
 
-static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones(void **state)
+static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_ones(void **)
 {
-    (void)state;
     struct shard shard = {.is_selected = true,
                           .has_current = true,
                           .current = config_of("repl:3", 0),
@@ -331,9 +318,8 @@ static struct shard_health health_with_cuts(const struct shard *shard, uint32_t 
     return shard_health(shard, hosts, HOST_MAX, NULL, 0);
 }
 
-static void any_cuts_lower_the_tolerance_but_never_stop_a_shard(void **state)
+static void any_cuts_lower_the_tolerance_but_never_stop_a_shard(void **)
 {
-    (void)state;
     const struct shard shard = {.has_current = true, .current = config_of("repl:5", 0)};
     for (uint32_t cuts = 0; cuts < 1 << 10; cuts++) {
         uint32_t missed[5];
@@ -364,9 +350,8 @@ static bool s0_misses_s1(unsigned uptime_s, unsigned other_uptime_s, const char 
     return host_misses(hosts, &hosts[0], &hosts[1]);
 }
 
-static void a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long(void **state)
+static void a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long(void **)
 {
-    (void)state;
     assert_true(s0_misses_s1(5, 5, ",\"heard_ms\":{\"s1@tcp://a:1\":5001,\"s2@tcp://a:2\":1,\"s1\":1}"));
     assert_true(s0_misses_s1(5, 5, ",\"heard_ms\":{}"));
     assert_false(s0_misses_s1(5, 5, ",\"heard_ms\":{\"s1@tcp://a:1\":5000,\"s1@tcp://old:1\":99999}"));
@@ -395,9 +380,8 @@ static struct shard_health health_of_change(const char *first, const char *secon
     return shard_health(&shard, hosts, HOST_MAX, NULL, 0);
 }
 
-static void a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable(void **state)
+static void a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable(void **)
 {
-    (void)state;
     static const char *const reports[] = {
         [CHANGE_IDLE] = "\"1/c1\":\"stuck\",\"0/c2\":\"stuck\"",
         [CHANGE_UNKNOWN] = NULL,
@@ -414,9 +398,8 @@ static void a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_m
         }
 }
 
-static void a_silent_host_with_another_digest_is_of_another_cluster(void **state)
+static void a_silent_host_with_another_digest_is_of_another_cluster(void **)
 {
-    (void)state;
     char same[] = "{\"genesis\":\"ab000000000000000000000000000001\"}";
     char other[] = "{\"genesis\":\"ab000000000000000000000000000002\"}";
     char nonsense[] = "{\"genesis\":\"ab00000000000000000000000000000x\"}";

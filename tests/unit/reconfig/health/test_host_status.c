@@ -19,9 +19,8 @@ static const char DAMAGED[] = "{\"is_ready\":false,\"restored_shards\":[3],\"kep
                               "\"security\":{\"state\":\"closed\"},"
                               "\"transfers\":{\"11/c2\":\"moving\",\"1/c2\":\"stuck\",\"1/c21\":\"paused\"}}";
 
-static void a_missing_figure_is_unknown_and_no_sign_of_a_release(void **state)
+static void a_missing_figure_is_unknown_and_no_sign_of_a_release(void **)
 {
-    (void)state;
     const struct host_status status = host_status_decode("{\"store\":{\"register_count\":4,\"disk_free_bytes\":900}}");
     assert_false(status.is_waiting || status.is_fenced || status.is_unready || status.skips_sync);
     assert_int_equal(status.register_count.value, 4);
@@ -31,9 +30,8 @@ static void a_missing_figure_is_unknown_and_no_sign_of_a_release(void **state)
     assert_null(status.transfers.text);
 }
 
-static void a_serving_host_shows_its_scrub_and_what_limits_its_space(void **state)
+static void a_serving_host_shows_its_scrub_and_what_limits_its_space(void **)
 {
-    (void)state;
     char why[64];
     const struct host_status status = host_status_decode(SERVING);
     assert_false(status.is_fenced || status_copy_text(&status.fence_why, why, sizeof why));
@@ -44,9 +42,8 @@ static void a_serving_host_shows_its_scrub_and_what_limits_its_space(void **stat
     assert_non_null(status.transfers.text);
 }
 
-static void a_damaged_host_shows_why_it_is_fenced(void **state)
+static void a_damaged_host_shows_why_it_is_fenced(void **)
 {
-    (void)state;
     char why[64];
     const struct host_status status = host_status_decode(DAMAGED);
     assert_true(status.is_unready && status.is_fenced && status.can_mend);
@@ -63,9 +60,8 @@ static void a_later_release_may_have_a_new_cause_for_a_fence(void **state)
     assert_true(status.is_fenced);
 }
 
-static void numbers_are_found_in_a_status_and_nonsense_is_not(void **state)
+static void numbers_are_found_in_a_status_and_nonsense_is_not(void **)
 {
-    (void)state;
     const struct host_status status =
         host_status_decode("{\"store\":{\"used_bytes\":123,\"disk_free_bytes\":-1,\"bytes\":1},\"entry_count\":2,"
                            "\"sync\":\"none\",\"transfers\":7,\"repair\":5,\"uptime_s\":6,\"heard_ms\":{\"s1");
@@ -84,9 +80,8 @@ static enum reported_transfer transfer_into(uint32_t shard, uint32_t index)
     return status_transfer_into(&status, &(struct config){.shard = shard, .index = index});
 }
 
-static void the_lists_are_read_by_shard_and_by_pool(void **state)
+static void the_lists_are_read_by_shard_and_by_pool(void **)
 {
-    (void)state;
     const struct host_status status = host_status_decode(DAMAGED);
     assert_int_equal(transfer_into(11, 2), REPORTED_MOVING);
     assert_int_equal(transfer_into(1, 2), REPORTED_STUCK);

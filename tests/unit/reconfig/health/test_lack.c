@@ -47,9 +47,8 @@ static enum health health_with(const char *code, uint32_t which, const char *sha
     return judge(0).health;
 }
 
-static void a_missing_fragment_counts_after_a_minute_and_all_else_at_once(void **state)
+static void a_missing_fragment_counts_after_a_minute_and_all_else_at_once(void **)
 {
-    (void)state;
     assert_int_equal(health_with("repl:5", 1, "\"0\":{\"missing\":9,\"missing_s\":59}"), HEALTH_GOOD);
     cluster.hosts[0].facts.has_repaired = true;
     assert_int_equal(judge(0).health, HEALTH_DEGRADED);
@@ -61,9 +60,8 @@ static void a_missing_fragment_counts_after_a_minute_and_all_else_at_once(void *
     assert_int_equal(judge(1).health, HEALTH_GOOD);
 }
 
-static void shards_that_a_host_does_not_list_have_what_it_sums_up(void **state)
+static void shards_that_a_host_does_not_list_have_what_it_sums_up(void **)
 {
-    (void)state;
     assert_int_equal(health_with("repl:5", 1, "\"*\":{\"lost\":2},\"0\":{\"damaged\":1}"), HEALTH_DEGRADED);
     assert_int_equal(judge(1).health, HEALTH_STOPPED);
     assert_int_equal(health_with("repl:5", 1, "\"\":{\"lost\":1},\"4294967295\":{\"lost\":1},\"0\":7"), HEALTH_GOOD);
@@ -76,9 +74,8 @@ static bool can_read(struct code code, uint32_t up, uint32_t lacking)
            voters_count((struct voters){code_holders(code).bits & up & ~lacking}) >= code.k;
 }
 
-static void with_every_code_lacking_members_count_as_if_they_lacked_the_same_value(void **state)
+static void with_every_code_lacking_members_count_as_if_they_lacked_the_same_value(void **)
 {
-    (void)state;
     for (unsigned c = 0; code_sample(c); c++) {
         reported_init(&cluster, code_sample(c));
         const struct code code = cluster.shards[0].current.code;
@@ -99,9 +96,8 @@ static void with_every_code_lacking_members_count_as_if_they_lacked_the_same_val
 }
 
 /* The write may have reached only a quorum, and the other members need not have noticed that. */
-static void with_every_code_a_member_with_damage_counts_like_one_that_is_down(void **state)
+static void with_every_code_a_member_with_damage_counts_like_one_that_is_down(void **)
 {
-    (void)state;
     for (unsigned c = 0; code_sample(c); c++) {
         health_with(code_sample(c), 1, DAMAGED);
         const struct code code = cluster.shards[0].current.code;
@@ -113,17 +109,15 @@ static void with_every_code_a_member_with_damage_counts_like_one_that_is_down(vo
     assert_int_equal(stop(0x01), SHORTAGE_NONE);
 }
 
-static void a_member_that_has_not_counted_its_damage_may_have_some(void **state)
+static void a_member_that_has_not_counted_its_damage_may_have_some(void **)
 {
-    (void)state;
     assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"is_catching_up\":true,\"unchecked_from\":0}"), HEALTH_AT_RISK);
     assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"is_catching_up\":true}"), HEALTH_DEGRADED);
     assert_int_equal(health_with("rs:5,3", 1, "\"0\":{\"unchecked_from\":9}"), HEALTH_GOOD); /* a lost proposal */
 }
 
-static void hollow_handoffs_count_once_against_the_member_that_they_stand_for(void **state)
+static void hollow_handoffs_count_once_against_the_member_that_they_stand_for(void **)
 {
-    (void)state;
     static const char HOLLOW[] = "\"0\":{\"hollow\":7,\"hollow_positions\":1}";
     assert_int_equal(health_with("ec:3+2", 0x0E, HOLLOW), HEALTH_DEGRADED);
     assert_int_equal(judge(0).read_spare_count, 1);
@@ -136,9 +130,8 @@ static void hollow_handoffs_count_once_against_the_member_that_they_stand_for(vo
     assert_int_equal(stop(0x01), SHORTAGE_NONE);
 }
 
-static void a_member_with_corrupt_records_counts_against_the_quorum_but_never_stops_it(void **state)
+static void a_member_with_corrupt_records_counts_against_the_quorum_but_never_stops_it(void **)
 {
-    (void)state;
     assert_int_equal(health_with("rs:5,3", 0x01, BAD_RECORD), HEALTH_AT_RISK);
     assert_int_equal(stop(0x02), SHORTAGE_RECORDS);
     assert_int_equal(stop(0x01), SHORTAGE_NONE);
@@ -146,9 +139,8 @@ static void a_member_with_corrupt_records_counts_against_the_quorum_but_never_st
     assert_int_equal(health_with("ldr:3,5", 0x01, BAD_RECORD), HEALTH_AT_RISK);
 }
 
-static void values_that_are_lost_already_keep_no_host_from_stopping(void **state)
+static void values_that_are_lost_already_keep_no_host_from_stopping(void **)
 {
-    (void)state;
     assert_int_equal(health_with("rs:5,3", 0x0F, LOST), HEALTH_STOPPED);
     assert_int_equal(judge(0).read_spare_count, 0);
     assert_int_equal(stop(0x01), SHORTAGE_NONE);
@@ -156,9 +148,8 @@ static void values_that_are_lost_already_keep_no_host_from_stopping(void **state
     assert_int_equal(stop(0x11), SHORTAGE_MEMBERS);
 }
 
-static void a_full_host_may_stop_while_a_quorum_remains(void **state)
+static void a_full_host_may_stop_while_a_quorum_remains(void **)
 {
-    (void)state;
     reported_init(&cluster, "rs:5,3");
     set_each(0x03, "", FULL);
     assert_int_equal(judge(0).health, HEALTH_STOPPED);
@@ -185,9 +176,8 @@ static void a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_al
     assert_int_equal(stop(0x01), SHORTAGE_MEMBERS);
 }
 
-static void a_host_may_not_stop_if_different_problems_together_have_used_up_the_tolerance(void **state)
+static void a_host_may_not_stop_if_different_problems_together_have_used_up_the_tolerance(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:5");
     snprintf(cluster.hosts[0].address, sizeof cluster.hosts[0].address, "tcp://127.0.0.1:7601");
     assert_int_equal(stop(1 << 4), SHORTAGE_NONE);

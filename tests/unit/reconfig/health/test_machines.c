@@ -48,9 +48,8 @@ static int try_all_losses(const unsigned *machine_of)
     return least - 1;
 }
 
-static void the_tolerance_is_exact_for_each_layout_with_up_to_three_hosts_down(void **state)
+static void the_tolerance_is_exact_for_each_layout_with_up_to_three_hosts_down(void **)
 {
-    (void)state;
     static const char *const codes[] = {"repl:3", "repl:5", "rs:5,3", "ec:3+2", "ec:4+2"};
     static const char *const names[MACHINE_COUNT] = {"a", "b.example", "10.0.0.1", "[fd00::1]"};
     for (unsigned code = 0; code < sizeof codes / sizeof codes[0]; code++) {
@@ -68,9 +67,8 @@ static void the_tolerance_is_exact_for_each_layout_with_up_to_three_hosts_down(v
     }
 }
 
-static void a_machine_is_the_name_in_an_address_unless_that_is_of_loopback(void **state)
+static void a_machine_is_the_name_in_an_address_unless_that_is_of_loopback(void **)
 {
-    (void)state;
     static const struct {
         const char *first;
         const char *second;
@@ -88,9 +86,8 @@ static void a_machine_is_the_name_in_an_address_unless_that_is_of_loopback(void 
     }
 }
 
-static void a_pending_configuration_counts_too(void **state)
+static void a_pending_configuration_counts_too(void **)
 {
-    (void)state;
     reported_init(&reported, "repl:3");
     struct shard *shard = &reported.shards[1];
     shard->has_pending = true;

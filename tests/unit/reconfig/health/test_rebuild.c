@@ -3,9 +3,8 @@
 
 /* ---------------------------------------------------------------- who is down */
 
-static void a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s(void **state)
+static void a_host_with_slots_is_down_unless_it_answers_or_was_heard_within_5_s(void **)
 {
-    (void)state;
     start(8, 3);
     expect("", "");
     for (unsigned host = 0; host < 8; host += 7) {
@@ -59,9 +58,8 @@ static void expect_spared(const char *reason)
     commit();
 }
 
-static void a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed(void **state)
+static void a_host_that_is_full_waits_is_denied_or_is_too_old_is_never_removed(void **)
 {
-    (void)state;
     start(8, 3);
     set_space(7, GIB, GIB, 0);
     expect("", "");
@@ -94,9 +92,8 @@ static void expect_limit(const char *limit)
     assert_reason(outlook.limit, limit);
 }
 
-static void what_would_prevent_a_removal_is_named_before_a_host_fails(void **state)
+static void what_would_prevent_a_removal_is_named_before_a_host_fails(void **)
 {
-    (void)state;
     start(3, 3);
     expect_limit("pool default, which needs all its 3 hosts");
     start(4, 1);
@@ -111,9 +108,8 @@ static void what_would_prevent_a_removal_is_named_before_a_host_fails(void **sta
     expect_limit("changes are paused");
 }
 
-static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **state)
+static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **)
 {
-    (void)state;
     start(4, 3);
     set_down("3");
     assert_int_equal(rebuild_outlook_of(&bench.view).after_s, AFTER_S);
@@ -125,9 +121,8 @@ static void nobody_is_down_while_the_rebuild_is_off_or_there_is_no_map(void **st
     expect("", "");
 }
 
-static void only_the_members_of_the_shard_of_the_map_see_to_it(void **state)
+static void only_the_members_of_the_shard_of_the_map_see_to_it(void **)
 {
-    (void)state;
     start(8, 3);
     const struct config *own = &shards_find(&bench.view.shards, MAP_SHARD)->current;
     assert_in_range(own->member_count, 1, 7);
@@ -144,9 +139,8 @@ static void only_the_members_of_the_shard_of_the_map_see_to_it(void **state)
 
 /* ---------------------------------------------------------------- outages */
 
-static void several_hosts_that_are_more_than_a_quarter_are_an_outage(void **state)
+static void several_hosts_that_are_more_than_a_quarter_are_an_outage(void **)
 {
-    (void)state;
     static const struct {
         unsigned host_count;
         const char *down;
@@ -170,9 +164,8 @@ static void several_hosts_that_are_more_than_a_quarter_are_an_outage(void **stat
     expect_with_failed("", "345", "");
 }
 
-static void a_host_without_slots_counts_for_an_outage_only_while_it_leaves(void **state)
+static void a_host_without_slots_counts_for_an_outage_only_while_it_leaves(void **)
 {
-    (void)state;
     start(8, 3);
     set_weight(7, 0);
     set_down("01");
@@ -187,9 +180,8 @@ static void a_host_without_slots_counts_for_an_outage_only_while_it_leaves(void 
     expect("01", "3 of 8 hosts");
 }
 
-static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **state)
+static void a_rack_of_several_hosts_that_are_all_down_is_an_outage(void **)
 {
-    (void)state;
     static const struct {
         const char *racks; /* a letter for each host, or a space; in capitals, the host has no slots */
         const char *down;
@@ -236,9 +228,8 @@ static void start_on(const char *machines)
     commit();
 }
 
-static void the_hosts_of_a_machine_that_boots_get_their_whole_time_again(void **state)
+static void the_hosts_of_a_machine_that_boots_get_their_whole_time_again(void **)
 {
-    (void)state;
     start_on("aaabbcc");
     set_down("012");
     assert_string_equal(round_after(0), "");
@@ -248,9 +239,8 @@ static void the_hosts_of_a_machine_that_boots_get_their_whole_time_again(void **
     assert_string_equal(round_after(AFTER_S * SECOND), "2");
 }
 
-static void a_whole_machine_has_a_longer_time_from_the_failure_of_its_last_host(void **state)
+static void a_whole_machine_has_a_longer_time_from_the_failure_of_its_last_host(void **)
 {
-    (void)state;
     struct settings_field field = settings_field_of(FIELD_REBUILD_MACHINE_S);
     for (unsigned factor = REBUILD_MACHINE_FACTOR; factor > 0; factor--) {
         start_on("aabbccdd");
@@ -288,9 +278,8 @@ static const char *flap(const char *flapping, const char *dead, unsigned uptime_
     return removed;
 }
 
-static void a_host_that_keeps_restarting_resets_neither_its_own_time_nor_that_of_its_machine(void **state)
+static void a_host_that_keeps_restarting_resets_neither_its_own_time_nor_that_of_its_machine(void **)
 {
-    (void)state;
     start_on("aaabbbccc");
     assert_string_equal(flap("0", "", 1), "0");
     assert_reason(bench.news, "restarting for 10 min");
@@ -303,9 +292,8 @@ static void a_host_that_keeps_restarting_resets_neither_its_own_time_nor_that_of
     assert_string_equal(round_after(0), "01");
 }
 
-static void restarts_do_not_count_if_the_host_was_steady_in_between_or_many_hosts_restart(void **state)
+static void restarts_do_not_count_if_the_host_was_steady_in_between_or_many_hosts_restart(void **)
 {
-    (void)state;
     start(8, 3);
     assert_string_equal(flap("0", "", AFTER_S), "");
     start(8, 3);
@@ -314,9 +302,8 @@ static void restarts_do_not_count_if_the_host_was_steady_in_between_or_many_host
         assert_string_equal(round_after(AFTER_S * SECOND / 2), "");
 }
 
-static void a_removal_waits_for_its_record_unless_that_can_never_be_stored(void **state)
+static void a_removal_waits_for_its_record_unless_that_can_never_be_stored(void **)
 {
-    (void)state;
     struct removed_host record;
     start(4, 3);
     set_down("3");
@@ -332,9 +319,8 @@ static void a_removal_waits_for_its_record_unless_that_can_never_be_stored(void 
     assert_true(record.is_automatic && record.host.weight == 100);
 }
 
-static void a_return_needs_room_on_the_new_disk_and_waits_for_the_end_of_an_outage(void **state)
+static void a_return_needs_room_on_the_new_disk_and_waits_for_the_end_of_an_outage(void **)
 {
-    (void)state;
     static struct awaited_hosts awaited = {
         1, {{.record.host = {{"s8"}, "tcp://s8:1", .weight = 100}, .state = AWAITED_NEW}}};
     char obstacle[REBUILD_WHY_BYTES];
@@ -353,9 +339,8 @@ static void a_return_needs_room_on_the_new_disk_and_waits_for_the_end_of_an_outa
     assert_reason(obstacle, "outage");
 }
 
-static void a_host_that_comes_back_empty_gets_its_whole_time_again(void **state)
+static void a_host_that_comes_back_empty_gets_its_whole_time_again(void **)
 {
-    (void)state;
     start(3, 3);
     set_down("2");
     assert_string_equal(round_after(0), "");
@@ -366,18 +351,16 @@ static void a_host_that_comes_back_empty_gets_its_whole_time_again(void **state)
     assert_string_equal(round_after(AFTER_S * SECOND), "c");
 }
 
-static void the_reason_names_only_whole_addresses_and_counts_the_others(void **state)
+static void the_reason_names_only_whole_addresses_and_counts_the_others(void **)
 {
-    (void)state;
     start_on("aaaabcd");
     set_down("0123");
     expect("0123", "");
     assert_string_equal(strrchr(bench.written->reason, ':'), ":2 and 2 more");
 }
 
-static void a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one(void **state)
+static void a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one(void **)
 {
-    (void)state;
     start_on("aabbcc");
     memcpy(bench.edit.map->pools[0].shards[0].members, (uint8_t[]){0, 1, 2}, 3);
     commit();
@@ -385,9 +368,8 @@ static void a_machine_whose_loss_is_fatal_already_does_not_excuse_a_second_one(v
     expect("45", "pool default would stop tolerating the loss of machine b.");
 }
 
-static void no_rebuild_crowds_the_copies_of_the_map(void **state)
+static void no_rebuild_crowds_the_copies_of_the_map(void **)
 {
-    (void)state;
     start_on("aabbcc");
     for (unsigned i = 0; i < bench.map->pool_count; i++)
         for (unsigned j = 0; j < 6 && map_pool_is_chosen(&bench.map->pools[i], NULL); j++)
@@ -397,9 +379,8 @@ static void no_rebuild_crowds_the_copies_of_the_map(void **state)
     expect("45", "the map would stop tolerating the loss of machine");
 }
 
-static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal(void **state)
+static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_fatal(void **)
 {
-    (void)state;
     static const struct {
         const char *machines; /* a letter for each host */
         const char *down;
@@ -419,9 +400,8 @@ static void a_whole_machine_is_one_failure_but_no_rebuild_makes_the_loss_of_one_
     }
 }
 
-static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused(void **state)
+static void nothing_moves_without_a_quorum_during_a_rescue_or_while_changes_are_paused(void **)
 {
-    (void)state;
     start(4, 3);
     set_down("3");
     for (struct shard *shard = bench.shards; shard < bench.shards + bench.view.shards.count; shard++) {
@@ -458,9 +438,8 @@ static void expect_room(uint64_t fragment_bytes, uint64_t capacity_bytes, unsign
     expect("3", obstacle);
 }
 
-static void no_host_gets_more_than_90_percent_full(void **state)
+static void no_host_gets_more_than_90_percent_full(void **)
 {
-    (void)state;
     start(4, 3);
     for (unsigned host = 0; host < 3; host++) {
         expect_room(0, 80 * GIB, host);        /* A slot counts as the mean of 9 GiB, */
@@ -470,9 +449,8 @@ static void no_host_gets_more_than_90_percent_full(void **state)
     expect("3", "lack the room: s0");
 }
 
-static void slots_that_are_still_on_their_way_need_room_too(void **state)
+static void slots_that_are_still_on_their_way_need_room_too(void **)
 {
-    (void)state;
     start(4, 3);
     set_down("3");
     for (unsigned i = 0; i < 3; i++)
@@ -482,9 +460,8 @@ static void slots_that_are_still_on_their_way_need_room_too(void **state)
     expect("3", "lack the room: s0");
 }
 
-static void a_full_or_denied_host_is_an_obstacle_only_if_it_would_get_slots(void **state)
+static void a_full_or_denied_host_is_an_obstacle_only_if_it_would_get_slots(void **)
 {
-    (void)state;
     start(5, 3);
     set_weight(4, 0);
     set_down("3");
@@ -515,9 +492,8 @@ static unsigned count_keepers(bool has_current, bool has_pending)
     return count;
 }
 
-static void a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun(void **state)
+static void a_slot_stays_where_it_is_if_its_move_to_the_lost_host_has_not_begun(void **)
 {
-    (void)state;
     assert_int_equal(count_keepers(true, false), 5);
     assert_in_range(count_keepers(true, true), 0, 1);
     assert_in_range(count_keepers(false, false), 0, 1);
@@ -543,9 +519,8 @@ static void expect_empty(const char *empty, const char *obstacle, const char *re
     assert_string_equal(round_after(1), rebuilt);
 }
 
-static void an_empty_host_keeps_its_slots_also_if_the_pools_need_all_hosts(void **state)
+static void an_empty_host_keeps_its_slots_also_if_the_pools_need_all_hosts(void **)
 {
-    (void)state;
     for (unsigned host_count = 3; host_count <= 8; host_count += 5) {
         start(host_count, 3);
         set_empty(1, 100 * GIB);
@@ -560,9 +535,8 @@ static void an_empty_host_keeps_its_slots_also_if_the_pools_need_all_hosts(void 
     }
 }
 
-static void several_empty_hosts_wait_and_then_the_time_begins_anew(void **state)
+static void several_empty_hosts_wait_and_then_the_time_begins_anew(void **)
 {
-    (void)state;
     start(8, 3);
     set_empty(1, 100 * GIB);
     set_empty(5, 100 * GIB);
@@ -572,9 +546,8 @@ static void several_empty_hosts_wait_and_then_the_time_begins_anew(void **state)
     assert_string_equal(round_after(AFTER_S * SECOND), "b");
 }
 
-static void an_empty_host_waits_for_the_other_members_of_its_shards_only(void **state)
+static void an_empty_host_waits_for_the_other_members_of_its_shards_only(void **)
 {
-    (void)state;
     start(8, 3);
     const struct config *own = &shards_find(&bench.view.shards, MAP_SHARD)->current;
     unsigned empty = 0;
@@ -599,9 +572,8 @@ static void an_empty_host_waits_for_the_other_members_of_its_shards_only(void **
     expect_empty(digit, "shares a shard with it", "");
 }
 
-static void an_empty_host_waits_for_room_for_a_rescue_and_for_the_end_of_a_pause(void **state)
+static void an_empty_host_waits_for_room_for_a_rescue_and_for_the_end_of_a_pause(void **)
 {
-    (void)state;
     start(3, 3);
     set_empty(1, GIB / 2);
     expect_empty("1", "the new disk lacks the room: s1", "");
@@ -616,9 +588,8 @@ static void an_empty_host_waits_for_room_for_a_rescue_and_for_the_end_of_a_pause
 
 /* ---------------------------------------------------------------- rounds */
 
-static void each_host_is_removed_when_its_own_time_is_over(void **state)
+static void each_host_is_removed_when_its_own_time_is_over(void **)
 {
-    (void)state;
     start(8, 3);
     set_down("5");
     assert_string_equal(round_after(0), "");
@@ -640,9 +611,8 @@ static void each_host_is_removed_when_its_own_time_is_over(void **state)
     assert_int_equal(rebuild_last_ns(NULL), 0);
 }
 
-static void the_time_begins_anew_after_a_return_or_an_outage(void **state)
+static void the_time_begins_anew_after_a_return_or_an_outage(void **)
 {
-    (void)state;
     static const char *const interruptions[] = {"", "1", "127"};
     for (size_t i = 0; i < sizeof interruptions / sizeof *interruptions; i++) {
         start(8, 3);
@@ -657,9 +627,8 @@ static void the_time_begins_anew_after_a_return_or_an_outage(void **state)
     }
 }
 
-static void without_memory_for_the_edit_nothing_moves_and_the_reason_is_given(void **state)
+static void without_memory_for_the_edit_nothing_moves_and_the_reason_is_given(void **)
 {
-    (void)state;
     start(4, 3);
     set_down("3");
     round_after(0);
@@ -677,9 +646,8 @@ static void without_memory_for_the_edit_nothing_moves_and_the_reason_is_given(vo
     }
 }
 
-static void a_member_whose_write_fails_reports_no_rebuild_and_tries_again(void **state)
+static void a_member_whose_write_fails_reports_no_rebuild_and_tries_again(void **)
 {
-    (void)state;
     start(4, 3);
     set_down("3");
     bench.write_error = AREG_ESTALE;

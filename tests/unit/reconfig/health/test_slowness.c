@@ -41,9 +41,8 @@ static unsigned named_with(const int commits_us[N])
     return named();
 }
 
-static void a_slow_host_is_named_with_its_times_and_stays_healthy(void **state)
+static void a_slow_host_is_named_with_its_times_and_stays_healthy(void **)
 {
-    (void)state;
     assert_int_equal(named_with((int[]){SLOW_US, 200, 400, 300, 90000}), 0x11);
     assert_int_equal(slowness_of(0).cause, SLOW_DISK);
     assert_int_equal(slowness_of(0).own_us, SLOW_US);
@@ -51,23 +50,20 @@ static void a_slow_host_is_named_with_its_times_and_stays_healthy(void **state)
     assert_int_equal(findings_worst_health(&reported.view), HEALTH_GOOD);
 }
 
-static void it_takes_four_times_as_long_and_20_ms_more(void **state)
+static void it_takes_four_times_as_long_and_20_ms_more(void **)
 {
-    (void)state;
     assert_int_equal(named_with((int[]){20300, 20299, 300, 300, 300}), 1);
     assert_int_equal(named_with((int[]){400000, 399999, 100000, 100000, 100000}), 1);
 }
 
-static void no_host_is_named_if_half_of_its_peers_are_as_slow(void **state)
+static void no_host_is_named_if_half_of_its_peers_are_as_slow(void **)
 {
-    (void)state;
     assert_int_equal(named_with((int[]){SLOW_US, SLOW_US, SLOW_US, FAST_US, FAST_US}), 0);
     assert_int_equal(named_with((int[]){900000, 500000, 700000, 1200000, 400000}), 0);
 }
 
-static void hosts_without_the_figure_are_neither_named_nor_compared(void **state)
+static void hosts_without_the_figure_are_neither_named_nor_compared(void **)
 {
-    (void)state;
     assert_int_equal(named_with((int[]){SLOW_US, SILENT, SILENT, SILENT, SILENT}), 0);
     assert_int_equal(named_with((int[]){SLOW_US, SILENT, SILENT, SILENT, FAST_US}), 1);
 }
@@ -84,9 +80,8 @@ static void hosts_that_do_not_serve_are_neither_named_nor_compared(void **state)
     assert_int_equal(named(), 0);
 }
 
-static void hosts_of_other_shards_are_no_peers(void **state)
+static void hosts_of_other_shards_are_no_peers(void **)
 {
-    (void)state;
     assert_int_equal(named_with((int[]){SLOW_US, SLOW_US, FAST_US, FAST_US, FAST_US}), 3);
     for (unsigned i = 0; i < N; i++) {
         memset(reported.hosts[i].apart, 0xFF, sizeof reported.hosts[i].apart);
@@ -95,9 +90,8 @@ static void hosts_of_other_shards_are_no_peers(void **state)
     assert_int_equal(named(), 0);
 }
 
-static void a_slow_link_is_named_as_the_cause(void **state)
+static void a_slow_link_is_named_as_the_cause(void **)
 {
-    (void)state;
     named_with((int[]){FAST_US, FAST_US, FAST_US, FAST_US, FAST_US});
     for (unsigned i = 0; i < N; i++)
         set_commit(i, FAST_US,

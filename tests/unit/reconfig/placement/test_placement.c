@@ -139,9 +139,8 @@ static unsigned settle(struct field *field)
     return moved;
 }
 
-static void each_host_has_its_share_of_slots_and_of_busy_positions(void **state)
+static void each_host_has_its_share_of_slots_and_of_busy_positions(void **)
 {
-    (void)state;
     struct field *field = field_of(4096, 9, 5);
     add_hosts(field, 1000, 100);
     settle(field);
@@ -153,9 +152,8 @@ static void each_host_has_its_share_of_slots_and_of_busy_positions(void **state)
     free(field);
 }
 
-static void a_host_twice_as_large_has_twice_as_much(void **state)
+static void a_host_twice_as_large_has_twice_as_much(void **)
 {
-    (void)state;
     struct field *field = field_of(1024, 5, 3);
     for (unsigned i = 0; i < 60; i++)
         add_host(field, i, 1 + i % 20, i % 3 == 0 ? 200 : 100);
@@ -164,9 +162,8 @@ static void a_host_twice_as_large_has_twice_as_much(void **state)
     free(field);
 }
 
-static void the_order_of_the_list_does_not_matter(void **state)
+static void the_order_of_the_list_does_not_matter(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct field *field = field_of(300, 5, 3);
     add_hosts(field, 40, 8);
@@ -187,9 +184,8 @@ static void the_order_of_the_list_does_not_matter(void **state)
     free(other);
 }
 
-static void what_is_settled_stays_as_it_is(void **state)
+static void what_is_settled_stays_as_it_is(void **)
 {
-    (void)state;
     struct field *field = field_of(500, 9, 5);
     add_hosts(field, 100, 10);
     settle(field);
@@ -197,9 +193,8 @@ static void what_is_settled_stays_as_it_is(void **state)
     free(field);
 }
 
-static void hosts_that_come_take_their_share_and_nothing_else_moves(void **state)
+static void hosts_that_come_take_their_share_and_nothing_else_moves(void **)
 {
-    (void)state;
     static const unsigned added[] = {1, 10, 50};
     for (unsigned i = 0; i < 3; i++) {
         struct field *field = field_of(1024, 9, 5);
@@ -218,9 +213,8 @@ static void hosts_that_come_take_their_share_and_nothing_else_moves(void **state
     }
 }
 
-static void only_what_was_lost_moves_when_hosts_are_lost(void **state)
+static void only_what_was_lost_moves_when_hosts_are_lost(void **)
 {
-    (void)state;
     static const unsigned lost[] = {1, 10, 50};
     for (unsigned i = 0; i < 3; i++) {
         struct field *field = field_of(1024, 9, 5);
@@ -239,9 +233,8 @@ static void only_what_was_lost_moves_when_hosts_are_lost(void **state)
     }
 }
 
-static void a_host_that_grows_takes_what_it_lacks(void **state)
+static void a_host_that_grows_takes_what_it_lacks(void **)
 {
-    (void)state;
     struct field *field = field_of(1024, 5, 3);
     add_hosts(field, 100, 20);
     settle(field);
@@ -254,9 +247,8 @@ static void a_host_that_grows_takes_what_it_lacks(void **state)
     free(field);
 }
 
-static void a_lost_host_is_replaced_by_many(void **state)
+static void a_lost_host_is_replaced_by_many(void **)
 {
-    (void)state;
     struct field *field = field_of(1024, 9, 5);
     add_hosts(field, 250, 25);
     settle(field);
@@ -289,9 +281,8 @@ static void a_lost_host_is_replaced_by_many(void **state)
     free(field);
 }
 
-static void a_new_rack_fits_in_although_each_shard_may_have_one_of_it(void **state)
+static void a_new_rack_fits_in_although_each_shard_may_have_one_of_it(void **)
 {
-    (void)state;
     struct field *field = field_of(1024, 5, 3);
     add_hosts(field, 30, 5); /* every rack is in every shard */
     settle(field);
@@ -303,9 +294,8 @@ static void a_new_rack_fits_in_although_each_shard_may_have_one_of_it(void **sta
     free(field);
 }
 
-static void racks_that_do_not_suffice_are_used_evenly(void **state)
+static void racks_that_do_not_suffice_are_used_evenly(void **)
 {
-    (void)state;
     struct field *field = field_of(100, 9, 5);
     add_hosts(field, 40, 4);
     settle(field); /* at most 3 in a rack: 2 + 2 + 2 + 3 */
@@ -313,9 +303,8 @@ static void racks_that_do_not_suffice_are_used_evenly(void **state)
     free(field);
 }
 
-static void a_rack_rule_that_becomes_possible_is_kept_from_then_on(void **state)
+static void a_rack_rule_that_becomes_possible_is_kept_from_then_on(void **)
 {
-    (void)state;
     struct field *field = field_of(200, 3, 2);
     add_hosts(field, 8, 2);
     settle(field);
@@ -328,9 +317,8 @@ static void a_rack_rule_that_becomes_possible_is_kept_from_then_on(void **state)
 }
 
 /* All sets of up to 6 hosts of two sizes in up to 3 racks, or in none; then each host is lost, and comes back. */
-static void small_cases_are_sound_whatever_they_are(void **state)
+static void small_cases_are_sound_whatever_they_are(void **)
 {
-    (void)state;
     for (unsigned host_count = 1; host_count <= 6; host_count++) {
         unsigned variant_count = 1;
         for (unsigned i = 0; i < host_count; i++)
@@ -360,9 +348,8 @@ static void small_cases_are_sound_whatever_they_are(void **state)
     }
 }
 
-static void a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks(void **state)
+static void a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks(void **)
 {
-    (void)state;
     for (unsigned n = 3; n <= 9; n += 2)
         for (unsigned rack_size = 1; rack_size <= 4; rack_size++)
             for (unsigned host_count = n; host_count <= 24; host_count++) {
@@ -377,9 +364,8 @@ static void a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks(v
             }
 }
 
-static void a_life_of_changes_leaves_no_mark(void **state)
+static void a_life_of_changes_leaves_no_mark(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct field *field = field_of(200, 5, 3);
     add_hosts(field, 60, 12);
@@ -394,9 +380,8 @@ static void a_life_of_changes_leaves_no_mark(void **state)
     free(field);
 }
 
-static void what_can_not_be_is_refused_and_nothing_changes(void **state)
+static void what_can_not_be_is_refused_and_nothing_changes(void **)
 {
-    (void)state;
     struct field *field = field_of(10, 5, 3);
     add_hosts(field, 5, 0);
     field->hosts[4].weight = 0;
@@ -456,9 +441,8 @@ static void settle_as_well_as_possible(struct field *field)
 }
 
 /* Three machines with 1 to 3 disks each, in two racks or in none; then each disk is lost, and comes back. */
-static void no_choice_of_members_spreads_better_over_racks_and_then_machines(void **state)
+static void no_choice_of_members_spreads_better_over_racks_and_then_machines(void **)
 {
-    (void)state;
     for (unsigned variant = 0; variant < 9 * 9 * 9; variant++)
         for (unsigned n = 2; n <= 6; n++) {
             struct field *field = field_of(5, n, 1);
@@ -474,9 +458,8 @@ static void no_choice_of_members_spreads_better_over_racks_and_then_machines(voi
         }
 }
 
-static void the_slots_of_a_lost_disk_stay_on_its_machine_if_the_others_have_their_two_members(void **state)
+static void the_slots_of_a_lost_disk_stay_on_its_machine_if_the_others_have_their_two_members(void **)
 {
-    (void)state;
     for (unsigned rack = 0; rack <= 1; rack++) {
         struct field *field = field_of(64, 6, 4);
         for (uint16_t machine = 1; machine <= 3; machine++)

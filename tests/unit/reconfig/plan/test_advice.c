@@ -12,9 +12,8 @@
 static struct advices advices;
 static struct truth truths[ADVICE_COUNT_MAX];
 
-static void what_is_advised_is_safe_fast_and_nearly_the_cheapest(void **state)
+static void what_is_advised_is_safe_fast_and_nearly_the_cheapest(void **)
 {
-    (void)state;
     static const uint64_t seeds[] = {5, 24, 40, 45};
     for (size_t i = 0; i < sizeof seeds / sizeof seeds[0]; i++) {
         struct case_of_advice it;
@@ -29,9 +28,8 @@ static struct truth truth_of(double p99_ns)
     return (struct truth){.p99_ns = p99_ns};
 }
 
-static void the_assessment_finds_each_kind_of_bad_advice(void **state)
+static void the_assessment_finds_each_kind_of_bad_advice(void **)
 {
-    (void)state;
     struct case_of_advice it = {.wish = {.host_count_max = 5, .tolerance = 1, .p99_ns = 100}};
     advices = (struct advices){.count = 2,
                                .best = 0,
@@ -62,9 +60,8 @@ static void assert_near(double forecast_ns, double simulated_ns, double toleranc
 }
 
 /* Writes are frequent enough that clearly more than 1 % of reads find a fresh value. */
-static void a_grid_takes_as_long_as_in_the_simulator(void **state)
+static void a_grid_takes_as_long_as_in_the_simulator(void **)
 {
-    (void)state;
     static const char *const codes[] = {"grid:3x3", "grid:2x3"};
     struct case_of_advice it = {.seed = 1, .machines = machines_usual()};
     it.workload = (struct workload){

@@ -28,9 +28,8 @@ static struct code code_of(const char *text)
     return code;
 }
 
-static void every_code_that_tolerates_enough_is_there_once_and_no_other(void **state)
+static void every_code_that_tolerates_enough_is_there_once_and_no_other(void **)
 {
-    (void)state;
     static struct advices advices;
     for (unsigned hosts = 1; hosts <= 6; hosts++) {
         for (unsigned tolerance = 0; tolerance <= 3; tolerance++) {
@@ -54,9 +53,8 @@ static void every_code_that_tolerates_enough_is_there_once_and_no_other(void **s
     }
 }
 
-static void the_cheapest_stores_least_then_sends_least_then_has_fewest_members(void **state)
+static void the_cheapest_stores_least_then_sends_least_then_has_fewest_members(void **)
 {
-    (void)state;
     static struct advices advices;
     const struct advise_wish wish = {.host_count_max = 8, .tolerance = 1};
     advise(&light, &plain, &wish, NULL, &advices);
@@ -68,9 +66,8 @@ static void the_cheapest_stores_least_then_sends_least_then_has_fewest_members(v
     assert_true(code_equal(advices.at[advices.best].code, code_of("rs:8,6")));
 }
 
-static void a_value_is_received_once_and_sent_as_often_as_it_is_stored(void **state)
+static void a_value_is_received_once_and_sent_as_often_as_it_is_stored(void **)
 {
-    (void)state;
     static struct advices advices;
     const struct advise_wish wish = {.host_count_max = 5, .tolerance = 1};
     const struct workload workload = {.reads_per_s = 30, .writes_per_s = 10, .value_bytes = 1 << 20};
@@ -84,9 +81,8 @@ static void a_value_is_received_once_and_sent_as_often_as_it_is_stored(void **st
     }
 }
 
-static void without_load_the_times_are_those_of_the_rounds(void **state)
+static void without_load_the_times_are_those_of_the_rounds(void **)
 {
-    (void)state;
     struct machines machines = plain;
     struct workload workload = {.reads_per_s = 1e-3, .writes_per_s = 1e-3};
     static const char *const codes[] = {"repl:1", "repl:3", "rs:5,3", "rs:9,5", "rs:4,4"};
@@ -103,9 +99,8 @@ static void without_load_the_times_are_those_of_the_rounds(void **state)
     assert_true(forecast.write_p50_ns > 6e6 + 4.0 / 3 * 1e6 && forecast.write_p50_ns < 6e6 + 5.0 / 3 * 1e6);
 }
 
-static void more_load_takes_longer_until_it_is_too_much(void **state)
+static void more_load_takes_longer_until_it_is_too_much(void **)
 {
-    (void)state;
     const struct machines machines = machines_usual();
     struct forecast before = {0};
     struct workload workload = {.value_bytes = 100000};
@@ -121,9 +116,8 @@ static void more_load_takes_longer_until_it_is_too_much(void **state)
     assert_true(forecast_make(&workload, &machines, code_of("rs:5,3")).utilisation < 1);
 }
 
-static void what_is_too_slow_is_not_chosen_and_the_nearest_is_named(void **state)
+static void what_is_too_slow_is_not_chosen_and_the_nearest_is_named(void **)
 {
-    (void)state;
     static struct advices advices;
     struct advise_wish wish = {.host_count_max = 5, .tolerance = 1, .p99_ns = 5 * MS};
     advise(&light, &plain, &wish, NULL, &advices);
@@ -139,9 +133,8 @@ static void what_is_too_slow_is_not_chosen_and_the_nearest_is_named(void **state
     assert_int_equal(advices.nearest, -1);
 }
 
-static void what_nobody_does_need_not_be_fast(void **state)
+static void what_nobody_does_need_not_be_fast(void **)
 {
-    (void)state;
     static struct advices advices;
     struct workload workload = light;
     const struct advise_wish wish = {.host_count_max = 5, .tolerance = 1, .p99_ns = 4 * MS};
@@ -150,9 +143,8 @@ static void what_nobody_does_need_not_be_fast(void **state)
     assert_int_equal(advices.best, 0);
 }
 
-static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **state)
+static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **)
 {
-    (void)state;
     static struct advices advices;
     struct config base = {.code = code_of("rs:5,3"), .member_count = 5};
     for (unsigned i = 0; i < base.member_count; i++)
@@ -169,9 +161,8 @@ static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **sta
 }
 
 /* The current code is a candidate even if code_plain() does not produce it. */
-static void the_present_code_is_evaluated_whatever_its_kind(void **state)
+static void the_present_code_is_evaluated_whatever_its_kind(void **)
 {
-    (void)state;
     static struct advices advices;
     static const char *const codes[] = {"grid:2x3", "rs:5,3", "ldr:3,3"};
     static const unsigned counts[] = {1, 1, 0}; /* there are no directories in the model */
@@ -192,9 +183,8 @@ static void the_present_code_is_evaluated_whatever_its_kind(void **state)
     }
 }
 
-static void any_workload_gets_an_answer_that_tolerates_what_was_wished(void **state)
+static void any_workload_gets_an_answer_that_tolerates_what_was_wished(void **)
 {
-    (void)state;
     static struct advices advices;
     struct random_source random = test_random();
     for (unsigned i = 0; i < 20; i++) {
@@ -222,9 +212,8 @@ static void any_workload_gets_an_answer_that_tolerates_what_was_wished(void **st
     }
 }
 
-static void advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim(void **state)
+static void advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim(void **)
 {
-    (void)state;
     static struct advices advices;
     const struct config base = {.code = code_of("repl:1"), .member_count = 1, .kind = POOL_DECIDED};
     const struct workload idle = {.value_bytes = 100, .is_decided = true};

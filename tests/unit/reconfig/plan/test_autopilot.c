@@ -103,9 +103,8 @@ static void assert_code(const struct flight *flight, const char *code)
     assert_string_equal(code_print(flight->facts.current.code, text), code);
 }
 
-static void each_shift_of_the_load_gives_one_change_after_three_measurements(void **state)
+static void each_shift_of_the_load_gives_one_change_after_three_measurements(void **)
 {
-    (void)state;
     struct flight flight = flight_with("rs:7,5");
     assert_string_equal(replay(&flight, "rrwww"), "kkwwC");
     assert_code(&flight, "rs:7,3");
@@ -115,9 +114,8 @@ static void each_shift_of_the_load_gives_one_change_after_three_measurements(voi
     assert_non_null(strstr(flight.last.reason, "stores 40 % less"));
 }
 
-static void a_load_that_alternates_changes_nothing_unless_the_bug_is_planted(void **state)
+static void a_load_that_alternates_changes_nothing_unless_the_bug_is_planted(void **)
 {
-    (void)state;
     struct flight flight = flight_with("rs:7,5");
     assert_string_equal(replay(&flight, "wrwwrwr"), "wkwwkwk");
     plant_active = PLANT_AUTOPILOT_FLAPS;
@@ -126,9 +124,8 @@ static void a_load_that_alternates_changes_nothing_unless_the_bug_is_planted(voi
     assert_string_equal(actions, "CCCC");
 }
 
-static void a_degraded_pool_stays_as_it_is_unless_the_bug_is_planted(void **state)
+static void a_degraded_pool_stays_as_it_is_unless_the_bug_is_planted(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     assert_string_equal(replay(&flight, "rrddddrr"), "wwwwwwww");
     flight = flight_with("repl:7");
@@ -138,9 +135,8 @@ static void a_degraded_pool_stays_as_it_is_unless_the_bug_is_planted(void **stat
     assert_string_equal(actions, "wwC");
 }
 
-static void a_limit_within_the_margin_leaves_either_code_in_place(void **state)
+static void a_limit_within_the_margin_leaves_either_code_in_place(void **)
 {
-    (void)state;
     const char *const codes[] = {"rs:7,5", "rs:7,3"};
     for (unsigned i = 0; i < 2; i++) {
         struct flight flight = flight_with(codes[i]);
@@ -149,9 +145,8 @@ static void a_limit_within_the_margin_leaves_either_code_in_place(void **state)
     }
 }
 
-static void the_cooldown_delays_a_change(void **state)
+static void the_cooldown_delays_a_change(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     flight.pilot.cooldown_ns = 5 * MINUTE;
     assert_string_equal(replay(&flight, "rrrwwww"), "wwCwwww");
@@ -159,34 +154,30 @@ static void the_cooldown_delays_a_change(void **state)
     assert_string_equal(replay(&flight, "w"), "C");
 }
 
-static void an_idle_an_empty_or_a_shared_pool_gives_no_advice(void **state)
+static void an_idle_an_empty_or_a_shared_pool_gives_no_advice(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     assert_string_equal(replay(&flight, "....rr.rrssss"), "wwwwwwwwwwwww");
     flight.facts.workload.register_count = 0;
     assert_string_equal(replay(&flight, "rrrr"), "wwww");
 }
 
-static void compactions_do_not_prevent_a_change(void **state)
+static void compactions_do_not_prevent_a_change(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     assert_string_equal(replay(&flight, "crcrccr"), "wwwwwwC");
 }
 
-static void a_change_by_an_admin_begins_the_count_anew(void **state)
+static void a_change_by_an_admin_begins_the_count_anew(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     assert_string_equal(replay(&flight, "rr"), "ww");
     set_code(&flight, code_of("rs:7,2"));
     assert_string_equal(replay(&flight, "rrr"), "wwC");
 }
 
-static void an_abandoned_change_is_resumed_also_during_the_cooldown(void **state)
+static void an_abandoned_change_is_resumed_also_during_the_cooldown(void **)
 {
-    (void)state;
     struct flight flight = flight_with("repl:7");
     flight.pilot.cooldown_ns = 60 * MINUTE;
     flight.facts.since_change_ns = 0;
@@ -195,9 +186,8 @@ static void an_abandoned_change_is_resumed_also_during_the_cooldown(void **state
     assert_code(&flight, "rs:7,2");
 }
 
-static void a_small_saving_is_not_worth_a_change(void **state)
+static void a_small_saving_is_not_worth_a_change(void **)
 {
-    (void)state;
     struct flight flight = flight_with("rs:6,4");
     flight.pilot.wish.host_count_min = 0;
     assert_string_equal(replay(&flight, "rrr"), "kkk");
@@ -207,9 +197,8 @@ static void a_small_saving_is_not_worth_a_change(void **state)
     assert_string_equal(replay(&flight, "rrr"), "kkk");
 }
 
-static void the_tolerance_is_kept_or_reached(void **state)
+static void the_tolerance_is_kept_or_reached(void **)
 {
-    (void)state;
     const char *const codes[] = {"repl:7", "rs:7,5"};
     for (unsigned i = 0; i < 2; i++) {
         struct flight flight = flight_with(codes[i]);
@@ -219,9 +208,8 @@ static void the_tolerance_is_kept_or_reached(void **state)
     }
 }
 
-static void ec_is_chosen_only_if_it_is_allowed(void **state)
+static void ec_is_chosen_only_if_it_is_allowed(void **)
 {
-    (void)state;
     struct flight flight = flight_with("rs:7,5");
     assert_string_equal(replay(&flight, "rrr"), "kkk");
     flight.pilot.wish.allows_ec = true;
@@ -229,9 +217,8 @@ static void ec_is_chosen_only_if_it_is_allowed(void **state)
     assert_code(&flight, "ec:6+1");
 }
 
-static void requirements_that_no_code_meets_change_nothing(void **state)
+static void requirements_that_no_code_meets_change_nothing(void **)
 {
-    (void)state;
     struct flight flight = flight_with("rs:7,3");
     flight.pilot.wish.p99_ns = MS;
     assert_string_equal(replay(&flight, "www"), "kkk");

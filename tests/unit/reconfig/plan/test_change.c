@@ -100,9 +100,8 @@ static void assert_refused(const char *base, const char *line, const char *why)
 
 /* ---------------------------------------------------------------- words */
 
-static void all_words_are_understood_in_any_order(void **state)
+static void all_words_are_understood_in_any_order(void **)
 {
-    (void)state;
     struct change change;
     char why[CHANGE_WHY_BYTES];
     assert_int_equal(parse("delta 4 add s6@tcp://10.0.0.6:7600 recode rs:9,5 remove s2 replace s3 s3 replace s4 "
@@ -125,9 +124,8 @@ static void all_words_are_understood_in_any_order(void **state)
     assert_false(change.is_forced);
 }
 
-static void a_wrong_word_is_named_and_the_right_one_suggested(void **state)
+static void a_wrong_word_is_named_and_the_right_one_suggested(void **)
 {
-    (void)state;
     static const struct {
         const char *line;
         const char *why;
@@ -168,9 +166,8 @@ static void a_wrong_word_is_named_and_the_right_one_suggested(void **state)
     }
 }
 
-static void more_hosts_than_a_change_can_name_are_too_many(void **state)
+static void more_hosts_than_a_change_can_name_are_too_many(void **)
 {
-    (void)state;
     const char *words[2 * CHANGE_HOST_COUNT_MAX + 2];
     for (unsigned i = 0; i < CHANGE_HOST_COUNT_MAX + 1; i++) {
         words[2 * i] = "remove";
@@ -184,9 +181,8 @@ static void more_hosts_than_a_change_can_name_are_too_many(void **state)
 
 /* ---------------------------------------------------------------- what becomes of a configuration */
 
-static void members_keep_their_positions_and_hosts_that_come_fill_the_places_of_those_that_go(void **state)
+static void members_keep_their_positions_and_hosts_that_come_fill_the_places_of_those_that_go(void **)
 {
-    (void)state;
     assert_makes("rs:5,3", "replace s2 s6@tcp://h:6", "rs:5,3", "s1 s6 s3 s4 s5");
     assert_makes("rs:5,3", "remove s2 add s6@tcp://h:6", "rs:5,3", "s1 s6 s3 s4 s5");
     assert_makes("rs:5,3", "add s6@tcp://h:6 remove s2", "rs:5,3", "s1 s6 s3 s4 s5");
@@ -197,9 +193,8 @@ static void members_keep_their_positions_and_hosts_that_come_fill_the_places_of_
     assert_makes("repl:3", "replace s1 s4@tcp://h:4 add s5@tcp://h:5 remove s3", "repl:3", "s4 s2 s5");
 }
 
-static void without_recode_k_stays_and_n_follows_the_members(void **state)
+static void without_recode_k_stays_and_n_follows_the_members(void **)
 {
-    (void)state;
     assert_makes("rs:6,4", "add s7@tcp://h:7", "rs:7,4", "s1 s2 s3 s4 s5 s6 s7");
     assert_makes("repl:3", "add s4@tcp://h:4 add s5@tcp://h:5", "repl:5", "s1 s2 s3 s4 s5");
     assert_makes("repl:5", "remove s1 remove s5", "repl:3", "s4 s2 s3");
@@ -207,9 +202,8 @@ static void without_recode_k_stays_and_n_follows_the_members(void **state)
     assert_makes("ldr:3,4", "remove s2", "ldr:3,3", "s1 s7 s3 s4 s5 s6");
 }
 
-static void recode_changes_the_code_and_delta_the_delta_and_nothing_else(void **state)
+static void recode_changes_the_code_and_delta_the_delta_and_nothing_else(void **)
 {
-    (void)state;
     assert_makes("repl:5", "recode rs:5,3", "rs:5,3", "s1 s2 s3 s4 s5");
     assert_makes("rs:5,3", "recode rs:9,5 add a@tcp://h:1 add b@tcp://h:2 add c@tcp://h:3 add d@tcp://h:4", "rs:9,5",
                  "s1 s2 s3 s4 s5 a b c d");
@@ -229,9 +223,8 @@ static void recode_changes_the_code_and_delta_the_delta_and_nothing_else(void **
     assert_string_equal(applied.wanted.author, "");
 }
 
-static void a_host_replaced_by_itself_is_renewed_where_it_is(void **state)
+static void a_host_replaced_by_itself_is_renewed_where_it_is(void **)
 {
-    (void)state;
     const struct applied same = apply("rs:5,3", "replace s3 s3");
     assert_int_equal(same.verdict, CHANGE_POSSIBLE);
     assert_string_equal(same.members, "s1 s2 s3 s4 s5");
@@ -243,16 +236,14 @@ static void a_host_replaced_by_itself_is_renewed_where_it_is(void **state)
     assert_string_equal(moved.wanted.members[0].address, "tcp://h:6");
 }
 
-static void a_new_host_may_take_the_address_of_the_one_it_replaces(void **state)
+static void a_new_host_may_take_the_address_of_the_one_it_replaces(void **)
 {
-    (void)state;
     assert_makes("rs:5,3", "replace s2 s6@tcp://127.0.0.1:7602", "rs:5,3", "s1 s6 s3 s4 s5");
     assert_refused("rs:5,3", "replace s2 s6@tcp://127.0.0.1:7601", "s1 and s6 cannot both be at tcp://127.0.0.1:7601");
 }
 
-static void the_address_of_a_host_of_the_cluster_need_not_be_said(void **state)
+static void the_address_of_a_host_of_the_cluster_need_not_be_said(void **)
 {
-    (void)state;
     static struct cluster cluster = {.host_count = 1};
     snprintf(cluster.hosts[0].id.text, sizeof cluster.hosts[0].id.text, "s6");
     snprintf(cluster.hosts[0].address, sizeof cluster.hosts[0].address, "tcp://10.0.0.6:7600");
@@ -267,9 +258,8 @@ static void the_address_of_a_host_of_the_cluster_need_not_be_said(void **state)
 
 /* ---------------------------------------------------------------- what is refused */
 
-static void members_that_do_not_fit_the_code_are_refused_with_the_nearest_change(void **state)
+static void members_that_do_not_fit_the_code_are_refused_with_the_nearest_change(void **)
 {
-    (void)state;
     assert_refused("rs:5,3", "recode rs:9,5 add a@tcp://h:1 add b@tcp://h:2",
                    "rs:9,5 needs 9 hosts, but there would be 7: add 2 more, or recode rs:7,5");
     assert_refused("rs:5,3", "recode rs:9,5",
@@ -287,9 +277,8 @@ static void members_that_do_not_fit_the_code_are_refused_with_the_nearest_change
                    "ldr:3,3 would be left with 3 hosts: remove at most 2, or recode ldr:2,1");
 }
 
-static void a_code_that_tolerates_no_loss_is_refused_unless_forced(void **state)
+static void a_code_that_tolerates_no_loss_is_refused_unless_forced(void **)
 {
-    (void)state;
     assert_refused("rs:5,3", "recode rs:5,4",
                    "rs:5,4 tolerates no failure: recode rs:5,3, or add 1 more for rs:6,4, or --force");
     assert_refused("rs:5,3", "remove s5",
@@ -309,9 +298,8 @@ static void a_code_that_tolerates_no_loss_is_refused_unless_forced(void **state)
     assert_makes("repl:2", "replace s1 s3@tcp://h:3", "repl:2", "s3 s2");
 }
 
-static void hosts_that_are_members_or_are_none_or_are_named_twice_are_refused(void **state)
+static void hosts_that_are_members_or_are_none_or_are_named_twice_are_refused(void **)
 {
-    (void)state;
     assert_refused("rs:5,3", "add s2@tcp://h:2", "s2 is already a member, at tcp://127.0.0.1:7602");
     assert_refused("rs:5,3", "replace s1 s2", "s2 is already a member, at tcp://127.0.0.1:7602");
     assert_refused("rs:5,3", "remove s9 add s6@tcp://h:6", "s9 is not a member (did you mean s1?)");
@@ -324,9 +312,8 @@ static void hosts_that_are_members_or_are_none_or_are_named_twice_are_refused(vo
                    "s3 is named twice; to rebuild its data or to move it, use: replace s3 s3@ADDRESS");
 }
 
-static void what_is_as_wanted_already_is_nothing_to_do(void **state)
+static void what_is_as_wanted_already_is_nothing_to_do(void **)
 {
-    (void)state;
     static const char *const lines[] = {
         "recode rs:5,3",
         "delta 8",
@@ -389,9 +376,8 @@ static void draw_change(struct random_source *random, const struct config *base,
     }
 }
 
-static void any_change_has_the_members_that_it_says_and_moves_as_few_as_possible(void **state)
+static void any_change_has_the_members_that_it_says_and_moves_as_few_as_possible(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     unsigned possible_count = 0;
     for (unsigned round = 0; round < 20000; round++) {
@@ -433,9 +419,8 @@ static void any_change_has_the_members_that_it_says_and_moves_as_few_as_possible
     assert_true(possible_count > 10000);
 }
 
-static void a_pool_is_decided_only_on_request_and_then_stays_so(void **state)
+static void a_pool_is_decided_only_on_request_and_then_stays_so(void **)
 {
-    (void)state;
     assert_false(apply("rs:5,3", "delta 4").wanted.kind >= POOL_DECIDED);
     const struct config decided = apply("rs:5,3", "decided").wanted;
     assert_true(decided.kind >= POOL_DECIDED);
@@ -444,9 +429,8 @@ static void a_pool_is_decided_only_on_request_and_then_stays_so(void **state)
     assert_int_equal(apply_to(&decided, "decided delta 4", NULL).verdict, CHANGE_POSSIBLE);
 }
 
-static void a_decided_pool_takes_neither_directories_nor_grids(void **state)
+static void a_decided_pool_takes_neither_directories_nor_grids(void **)
 {
-    (void)state;
     assert_refused("ldr:3,3", "decided",
                    "a decided pool needs a repl, rs or ec code, not ldr:3,3: use recode repl:6 in this change");
     assert_makes("ldr:3,3", "decided recode repl:6", "repl:6", "s1 s2 s3 s4 s5 s6");

@@ -62,9 +62,8 @@ static double first_of_all_sets(const struct shape *shape, enum quorum quorum, u
     return first_ns;
 }
 
-static void a_round_ends_with_the_first_set_of_answers_that_is_a_quorum(void **state)
+static void a_round_ends_with_the_first_set_of_answers_that_is_a_quorum(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned i = 0; i < SHAPE_COUNT; i++) {
         const struct code code = code_of(&shapes[i]);
@@ -108,9 +107,8 @@ static void assert_near(double forecast_ns, double drawn_ns)
 }
 
 /* Where nothing but the network takes time: a read waits for a quorum and for the one copy, a write for two quorums. */
-static void a_forecast_is_what_all_sets_of_members_come_to(void **state)
+static void a_forecast_is_what_all_sets_of_members_come_to(void **)
 {
-    (void)state;
     enum { COUNT = 8000 };
     static double reads_ns[COUNT];
     static double writes_ns[COUNT];
@@ -137,9 +135,8 @@ static void a_forecast_is_what_all_sets_of_members_come_to(void **state)
 }
 
 /* A grid's read quorum cannot prove that a recent write is complete. */
-static void a_read_of_a_fresh_value_takes_another_round_in_a_grid_alone(void **state)
+static void a_read_of_a_fresh_value_takes_another_round_in_a_grid_alone(void **)
 {
-    (void)state;
     const struct machines machines = {.delay_min_ns = 1 * MS, .delay_max_ns = 1 * MS};
     struct workload workload = {.reads_per_s = 1, .writes_per_s = 20, .register_count = 1};
     for (unsigned i = 0; i < SHAPE_COUNT; i++) {

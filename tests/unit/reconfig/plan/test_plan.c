@@ -42,9 +42,8 @@ static void assert_cost(struct plan plan, double cost)
         fail_msg("%f instead of %f", is, cost);
 }
 
-static void a_member_keeps_its_fragments_where_position_and_k_are_the_same(void **state)
+static void a_member_keeps_its_fragments_where_position_and_k_are_the_same(void **)
 {
-    (void)state;
     const struct plan replaced = plan_of("rs:5,3", "abcde", "rs:5,3", "axcde");
     assert_int_equal(replaced.keeping.bits, 0x1D);
     assert_int_equal(replaced.receiving.bits, 0x02);
@@ -65,9 +64,8 @@ static void a_member_keeps_its_fragments_where_position_and_k_are_the_same(void 
     assert_int_equal(recoded.coming.bits, 0);
 }
 
-static void whole_copies_are_kept_at_any_position_but_not_by_who_comes_back_empty(void **state)
+static void whole_copies_are_kept_at_any_position_but_not_by_who_comes_back_empty(void **)
 {
-    (void)state;
     const struct plan moved = plan_of("repl:3", "abc", "repl:4", "cadx");
     assert_int_equal(moved.keeping.bits, 0x03);
     assert_int_equal(moved.receiving.bits, 0x0C);
@@ -81,9 +79,8 @@ static void whole_copies_are_kept_at_any_position_but_not_by_who_comes_back_empt
     assert_int_equal(renewed.leaving.bits, 0);
 }
 
-static void replacing_one_host_costs_one_value(void **state)
+static void replacing_one_host_costs_one_value(void **)
 {
-    (void)state;
     /* The new host fetches three fragments and sends none. */
     struct plan replaced = plan_of("rs:5,3", "abcde", "rs:5,3", "axcde");
     assert_cost(replaced, 1.0 / 3);
@@ -150,9 +147,8 @@ static void draw_config(struct random_source *random, struct config *config)
     *config = config_of(code, members);
 }
 
-static void the_cost_of_any_plan_is_that_of_its_workers_counted_one_by_one(void **state)
+static void the_cost_of_any_plan_is_that_of_its_workers_counted_one_by_one(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 20000; round++) {
         struct plan plan = {0};
@@ -171,9 +167,8 @@ static void the_cost_of_any_plan_is_that_of_its_workers_counted_one_by_one(void 
     }
 }
 
-static void storage_is_n_over_k(void **state)
+static void storage_is_n_over_k(void **)
 {
-    (void)state;
     const struct plan plan = plan_of("repl:5", "abcde", "rs:5,3", "abcde");
     assert_true(fabs(plan_stored_factor(plan.base.code) - 5) < 1e-9);
     assert_true(fabs(plan_stored_factor(plan.wanted.code) - 5.0 / 3) < 1e-9);
@@ -183,9 +178,8 @@ static void storage_is_n_over_k(void **state)
 
 /* ---------------------------------------------------------------- names */
 
-static void a_name_tells_plans_apart_by_where_they_begin_and_what_they_lead_to(void **state)
+static void a_name_tells_plans_apart_by_where_they_begin_and_what_they_lead_to(void **)
 {
-    (void)state;
     const struct plan plans[] = {
         plan_of("rs:5,3", "abcde", "rs:5,3", "axcde"), plan_of("rs:5,3", "abcde", "rs:5,3", "aycde"),
         plan_of("rs:5,3", "abcde", "rs:5,2", "axcde"), plan_of("rs:5,3", "abced", "rs:5,3", "axcde"),
@@ -206,9 +200,8 @@ static void a_name_tells_plans_apart_by_where_they_begin_and_what_they_lead_to(v
     }
 }
 
-static void a_name_does_not_depend_on_author_reason_time_or_incarnations(void **state)
+static void a_name_does_not_depend_on_author_reason_time_or_incarnations(void **)
 {
-    (void)state;
     struct plan plan = plan_of("rs:5,3", "abcde", "rs:5,3", "axcde");
     char name[PLAN_ID_TEXT_BYTES];
     char other[PLAN_ID_TEXT_BYTES];
@@ -220,9 +213,8 @@ static void a_name_does_not_depend_on_author_reason_time_or_incarnations(void **
     assert_string_equal(plan_id_print(&plan, 1, other), name);
 }
 
-static void words_and_hosts_are_no_names_of_plans(void **state)
+static void words_and_hosts_are_no_names_of_plans(void **)
 {
-    (void)state;
     static const char *const others[] = {
         "", "p-", "p-012345678", "p-01234567890", "p-012345678G", "P-0123456789", "add", "p-01234 6789"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
@@ -231,9 +223,8 @@ static void words_and_hosts_are_no_names_of_plans(void **state)
     assert_true(plan_id_is_valid("p-abcdef0123"));
 }
 
-static void the_switch_to_a_decided_pool_sends_no_fragment(void **state)
+static void the_switch_to_a_decided_pool_sends_no_fragment(void **)
 {
-    (void)state;
     struct plan plan = plan_of("rs:5,3", "abcde", "rs:5,3", "abcde");
     plan.wanted.kind = POOL_DECIDED;
     plan_settle(&plan);

@@ -77,9 +77,8 @@ static void check(struct row row)
 
 #define CHECK_ROW(...) check((struct row){__VA_ARGS__})
 
-static void a_host_that_is_down_is_started_before_anything_is_given_up(void **state)
+static void a_host_that_is_down_is_started_before_anything_is_given_up(void **)
 {
-    (void)state;
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e+", "", "", "none");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e-", "", "lost", "start e");
     CHECK_ROW("rs:5,3", "a~ b~ cf d0 e-", "", "restored", "start e");
@@ -87,18 +86,16 @@ static void a_host_that_is_down_is_started_before_anything_is_given_up(void **st
     CHECK_ROW("repl:3", "a+ b~ cx", "", "", "wait b");
 }
 
-static void with_a_quorum_a_change_replaces_hosts(void **state)
+static void with_a_quorum_a_change_replaces_hosts(void **)
 {
-    (void)state;
     CHECK_ROW("repl:5", "a+ b+ c+ d0 ex", "", "", "replace d=itself e=other");
     CHECK_ROW("repl:5", "a+ b+ c+ df ed", "", "", "replace d=emptied e=emptied");
     CHECK_ROW("rs:5,3", "ac b+ c+ d+ ex", "", "lost", "replace a=itself e=other");
     CHECK_ROW("rs:5,3", "ac b+ c+ d+ ef", "", "", "replace a=itself e=other");
 }
 
-static void a_pending_change_is_completed_first(void **state)
+static void a_pending_change_is_completed_first(void **)
 {
-    (void)state;
     CHECK_ROW("repl:3", "a+ b+ c0", "a+ d+ c0", "", "resume");
     CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "moving lost", "wait");
     CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "stuck", "start c");
@@ -106,9 +103,8 @@ static void a_pending_change_is_completed_first(void **state)
     CHECK_ROW("repl:3", "a+ b+ cx", "a+ bF dF", "stuck", "room b d");
 }
 
-static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **state)
+static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **)
 {
-    (void)state;
     CHECK_ROW("rs:5,3", "a~ b~ c+ d0 ex", "", "lost", "rescue d=itself e=other");
     CHECK_ROW("grid:2x2", "a+ b0 c+ d0", "", "", "rescue b=itself d=itself --force");
     CHECK_ROW("repl:3", "a+ b0 c0", "", "", "rescue b=itself c=itself --force");
@@ -120,27 +116,24 @@ static void without_a_quorum_a_rescue_uses_force_only_if_it_must(void **state)
     CHECK_ROW("rs:5,3", "a+ b+ c+ d0 ex", "a+ b+ c+ d+ f+", "stuck", "lost by rescue d=itself e");
 }
 
-static void old_copies_are_accepted_only_if_data_would_be_lost_otherwise(void **state)
+static void old_copies_are_accepted_only_if_data_would_be_lost_otherwise(void **)
 {
-    (void)state;
     CHECK_ROW("rs:5,3", "a+ b+ c+ df ef", "", "", "rescue d=other e=other");
     CHECK_ROW("rs:5,3", "a+ b+ c+ df ef", "a+ b+ c+ g+ h+", "stuck", "accept d e");
     CHECK_ROW("rs:5,3", "a+ b+ cd df ef", "", "", "accept d e");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ ef", "", "lost", "accept e");
 }
 
-static void a_restored_shard_is_renewed_before_its_lost_values_are_given_up(void **state)
+static void a_restored_shard_is_renewed_before_its_lost_values_are_given_up(void **)
 {
-    (void)state;
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e+", "", "restored lost", "rescue --force");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e0", "", "restored", "rescue e=itself --force");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ b+ c+", "restored stuck", "lost by rescue --force");
     CHECK_ROW("rs:5,3", "a+ b+ c+ d+ e+", "", "lost", "lost");
 }
 
-static void without_survivors_only_a_backup_is_left(void **state)
+static void without_survivors_only_a_backup_is_left(void **)
 {
-    (void)state;
     CHECK_ROW("repl:3", "ax b0 cd", "", "", "start over");
     CHECK_ROW("repl:3", "ax b0 cf", "", "", "accept c");
 }
@@ -157,9 +150,8 @@ static struct remedy remedy_for(const char *code, const char *members, const cha
     return remedy_of(&facts);
 }
 
-static void a_step_says_what_it_may_cost(void **state)
+static void a_step_says_what_it_may_cost(void **)
 {
-    (void)state;
     assert_true(remedy_for("repl:3", "a+ b+ c+", "a+ dx ex", 0, false).may_hide_lost);
     assert_false(remedy_for("repl:3", "a+ bx cx", "a+ d+ e+", 0, false).may_hide_lost);
     assert_true(remedy_for("repl:3", "a+ b+ c-", "", 0, true).meets_restored);
@@ -172,27 +164,24 @@ static void a_step_says_what_it_may_cost(void **state)
     CHECK_ROW("rs:5,3", "a+ b+ c+ dd ex", "", "", "rescue d=emptied e=other");
 }
 
-static void room_is_the_cause_only_if_the_members_with_room_are_no_quorum(void **state)
+static void room_is_the_cause_only_if_the_members_with_room_are_no_quorum(void **)
 {
-    (void)state;
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ b+ dF", "stuck", "lost");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ bF dF", "stuck lost", "lost");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ bF dF", "moving", "wait");
     CHECK_ROW("repl:3", "a+ b+ c+", "aF dx ex", "stuck", "lost by rescue d=other e=other --force");
 }
 
-static void a_host_that_a_change_leaves_behind_is_started_only_if_it_is_needed(void **state)
+static void a_host_that_a_change_leaves_behind_is_started_only_if_it_is_needed(void **)
 {
-    (void)state;
     CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "", "resume");
     CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "restored", "start c");
     CHECK_ROW("repl:3", "a+ b+ c+", "a+ b+ d-", "moving", "start d");
     CHECK_ROW("repl:3", "a+ b- c-", "a+ d+ e+", "moving", "start b c");
 }
 
-static void the_step_of_several_shards_has_all_their_hosts_and_warnings(void **state)
+static void the_step_of_several_shards_has_all_their_hosts_and_warnings(void **)
 {
-    (void)state;
     struct remedy all = {.host_count = 2, .hosts = {{{"a"}, SUCCESSOR_ITSELF}, {{"b"}, SUCCESSOR_OTHER}}};
     remedy_add(&all, &(struct remedy){.needs_force = true,
                                       .may_hide_lost = true,

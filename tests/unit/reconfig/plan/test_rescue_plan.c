@@ -55,9 +55,8 @@ static const char *planned(const char *members, const char *words, const char *c
     return text;
 }
 
-static void malformed_words_are_refused_with_a_reason(void **state)
+static void malformed_words_are_refused_with_a_reason(void **)
 {
-    (void)state;
     static const char *const bad[] = {
         "=",
         "a=",
@@ -83,9 +82,8 @@ static void malformed_words_are_refused_with_a_reason(void **state)
     assert_int_equal(parse("", "repl:3", &change), AREG_EINVAL);
 }
 
-static void a_repeated_rescue_does_only_what_is_left(void **state)
+static void a_repeated_rescue_does_only_what_is_left(void **)
 {
-    (void)state;
     assert_string_equal(planned("abCDe", "c=x@tcp://x:1 d=d", NULL), "rs:5,3 abxde");
     assert_string_equal(planned("abxDe", "c=x@tcp://x:1 d=d", NULL), "rs:5,3 abxde");
     assert_string_equal(planned("abxde", "c=x@tcp://x:1 d=d", NULL), "nothing: rs:5,3 abxde");
@@ -96,9 +94,8 @@ static void a_repeated_rescue_does_only_what_is_left(void **state)
     assert_string_equal(planned("abcde", "", NULL), "nothing: rs:5,3 abcde");
 }
 
-static void a_shard_shrinks_only_to_a_code_that_the_admin_names(void **state)
+static void a_shard_shrinks_only_to_a_code_that_the_admin_names(void **)
 {
-    (void)state;
     assert_non_null(strstr(planned("abcdefG", "g", NULL), "6 of its 7 members would be left"));
     assert_non_null(strstr(planned("abCDe", "c d", "repl:4"), "3 of its 5 members would be left"));
     assert_string_equal(planned("abCDe", "c d", "repl:3"), "repl:3 abe");

@@ -128,9 +128,8 @@ static inline struct map *make_map(void)
     return map;
 }
 
-static inline int rescued_close(void **state)
+static inline int rescued_close(void **)
 {
-    (void)state;
     map_unref(rescued.view.shards.map);
     memset(&rescued, 0, sizeof rescued);
     return 0;

@@ -31,9 +31,8 @@ static enum exit_code check(uint32_t senders, bool are_genuine)
     return code;
 }
 
-static void every_current_configuration_needs_a_majority(void **state)
+static void every_current_configuration_needs_a_majority(void **)
 {
-    (void)state;
     const uint32_t pool_b = 0x15; /* s1, s3 and s5 */
     for (uint32_t senders = 0; senders < 1u << MEMBER_COUNT; senders++) {
         const bool is_enough =
@@ -42,9 +41,8 @@ static void every_current_configuration_needs_a_majority(void **state)
     }
 }
 
-static void one_host_at_every_address_is_no_majority(void **state)
+static void one_host_at_every_address_is_no_majority(void **)
 {
-    (void)state;
     assert_int_equal(check((1u << MEMBER_COUNT) - 1, false), EXIT_CODE_UNAVAILABLE);
 }
 

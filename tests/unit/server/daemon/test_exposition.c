@@ -6,9 +6,8 @@
 
 enum { PAGE_BYTES = 4096 };
 
-static void a_label_stays_text_whatever_it_holds(void **state)
+static void a_label_stays_text_whatever_it_holds(void **)
 {
-    (void)state;
     char page[PAGE_BYTES] = "";
     FILE *to = fmemopen(page, sizeof page, "w");
     exposition_family(to, "m", FAMILY_GAUGE, "a \"b\"\\\nc");
@@ -20,9 +19,8 @@ static void a_label_stays_text_whatever_it_holds(void **state)
                               "m -1\n");
 }
 
-static void a_bucket_includes_its_bound_and_all_below(void **state)
+static void a_bucket_includes_its_bound_and_all_below(void **)
 {
-    (void)state;
     char page[PAGE_BYTES] = "";
     struct latency latency = {0};
     latency_add(&latency, 1, 7, 7 + 5000);
@@ -35,9 +33,8 @@ static void a_bucket_includes_its_bound_and_all_below(void **state)
     assert_contains(page, "m_bucket{le=\"10\"} 3\nm_bucket{le=\"+Inf\"} 7\nm_sum 44.000015002\nm_count 7\n");
 }
 
-static void no_two_rows_have_the_same_series(void **state)
+static void no_two_rows_have_the_same_series(void **)
 {
-    (void)state;
     char name[EXPOSITION_NAME_BYTES];
     char other[EXPOSITION_NAME_BYTES];
     for (const struct metric *metric = METRICS; metric < METRICS + METRIC_COUNT; metric++)

@@ -137,9 +137,8 @@ static unsigned read_numbered(FILE *pipe)
     return missing_count;
 }
 
-static void lines_that_nobody_reads_are_dropped_and_counted_in_their_place(void **state)
+static void lines_that_nobody_reads_are_dropped_and_counted_in_their_place(void **)
 {
-    (void)state;
     enum { PADDING_BYTES = 1000 };
     char line[LOG_LINE_BYTES_MAX] = "";
     int ends[2];
@@ -179,9 +178,8 @@ static void the_longest_escapes_still_end_well(void **state)
     assert_contains(text, "\\u0001\"}\n");
 }
 
-static void a_flood_is_hidden_and_counted(void **state)
+static void a_flood_is_hidden_and_counted(void **)
 {
-    (void)state;
     struct log_limit limit = {0};
     uint64_t now_ns = LOG_LIMIT_PERIOD_NS;
     uint64_t hidden_count;

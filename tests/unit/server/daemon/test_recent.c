@@ -22,9 +22,8 @@ static int64_t run(struct clocked *clocked, uint64_t each_ns, uint64_t time_ns)
     return recent_usual_us(&clocked->recent, clocked->now_ns);
 }
 
-static void a_lasting_change_shows_after_about_ten_seconds_in_both_directions(void **state)
+static void a_lasting_change_shows_after_about_ten_seconds_in_both_directions(void **)
 {
-    (void)state;
     struct clocked clocked = {0};
     assert_int_equal(run(&clocked, MS, 100 * SECOND), 1000);
     assert_int_equal(run(&clocked, 100 * MS, 9 * SECOND), 1000);
@@ -33,27 +32,24 @@ static void a_lasting_change_shows_after_about_ten_seconds_in_both_directions(vo
     assert_int_equal(run(&clocked, MS, 11 * SECOND), 1000);
 }
 
-static void one_stall_changes_nothing_however_long_it_is(void **state)
+static void one_stall_changes_nothing_however_long_it_is(void **)
 {
-    (void)state;
     struct clocked clocked = {0};
     assert_int_equal(run(&clocked, 9 * SECOND, 1), -1);
     assert_int_equal(run(&clocked, MS, 20 * SECOND), 1000);
     assert_int_equal(run(&clocked, 30 * SECOND, 1), 1000);
 }
 
-static void events_of_many_seconds_each_show_within_a_minute(void **state)
+static void events_of_many_seconds_each_show_within_a_minute(void **)
 {
-    (void)state;
     struct clocked clocked = {0};
     run(&clocked, MS, 100 * SECOND);
     assert_int_equal(run(&clocked, 5 * SECOND, 55 * SECOND), 5000000);
     assert_int_equal(run(&clocked, 10 * SECOND, 100 * SECOND), 10000000);
 }
 
-static void a_short_burst_and_old_events_give_no_result(void **state)
+static void a_short_burst_and_old_events_give_no_result(void **)
 {
-    (void)state;
     struct clocked clocked = {0};
     assert_int_equal(run(&clocked, 100 * MS, 4 * SECOND), -1);
     assert_int_equal(run(&clocked, 100 * MS, 20 * SECOND), 100000);

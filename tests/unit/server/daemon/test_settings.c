@@ -330,9 +330,8 @@ static void a_reload_changes_the_settings_that_reload_and_no_other(void **state)
     settings_fini(&running);
 }
 
-static void every_setting_has_a_row_and_a_field_of_its_own(void **state)
+static void every_setting_has_a_row_and_a_field_of_its_own(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         assert_true(SETTINGS[i].name && SETTINGS[i].help);
         assert_true(!SETTINGS[i].flag == !SETTINGS[i].value_name);

@@ -16,9 +16,8 @@ static void release(void *peer)
     (void)peer;
 }
 
-static void the_network_thread_rests_while_the_store_refuses_transactions(void **state)
+static void the_network_thread_rests_while_the_store_refuses_transactions(void **)
 {
-    (void)state;
     static struct replica replica;
     static struct host host = {.replica = &replica};
     struct watch_driver driver = {.host = &host};

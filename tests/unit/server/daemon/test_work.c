@@ -49,9 +49,8 @@ static unsigned take_count(struct work_queue *queue)
     return count;
 }
 
-static void jobs_come_out_in_order_and_in_batches(void **state)
+static void jobs_come_out_in_order_and_in_batches(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
     struct job *jobs;
     for (unsigned i = 0; i < 10; i++)
@@ -75,9 +74,8 @@ static void jobs_come_out_in_order_and_in_batches(void **state)
     work_queue_destroy(queue);
 }
 
-static void a_batch_is_bounded_in_bytes_but_takes_at_least_one(void **state)
+static void a_batch_is_bounded_in_bytes_but_takes_at_least_one(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, UINT64_MAX);
     for (unsigned i = 0; i < 3; i++)
         offer(queue, make_job(MESSAGE_PUT_DATA, 1, BATCH_BYTES_MAX - 100, i));
@@ -86,9 +84,8 @@ static void a_batch_is_bounded_in_bytes_but_takes_at_least_one(void **state)
     work_queue_destroy(queue);
 }
 
-static void the_queue_is_bounded_in_messages_and_bytes(void **state)
+static void the_queue_is_bounded_in_messages_and_bytes(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(10, MEMORY_BYTES_MIN);
     offer(queue, make_job(MESSAGE_PUT_DATA, 20, 0, 0)); /* an empty queue accepts any job */
     struct job *job = make_job(MESSAGE_PUT_DATA, 1, 0, 1);
@@ -109,9 +106,8 @@ static void the_queue_is_bounded_in_messages_and_bytes(void **state)
     work_queue_destroy(queue);
 }
 
-static void patient_jobs_wait_for_company_but_not_for_ever(void **state)
+static void patient_jobs_wait_for_company_but_not_for_ever(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
     struct job *jobs;
     uint64_t begin_ns = clock_now_ns();
@@ -154,9 +150,8 @@ static void *await_batch(void *queue)
     return NULL;
 }
 
-static void a_batch_waits_for_its_shortest_delay_unless_it_is_large(void **state)
+static void a_batch_waits_for_its_shortest_delay_unless_it_is_large(void **)
 {
-    (void)state;
     static const struct {
         unsigned message_count;
         size_t payload_bytes;
@@ -193,9 +188,8 @@ static void *take_one_by_one(void *arg)
     return NULL;
 }
 
-static void a_patient_job_is_taken_also_by_one_who_sleeps_without_a_limit(void **state)
+static void a_patient_job_is_taken_also_by_one_who_sleeps_without_a_limit(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(QUEUE_MESSAGE_COUNT_MAX, MEMORY_BYTES_MIN);
     pthread_t thread;
     assert_int_equal(pthread_create(&thread, NULL, take_one_by_one, queue), 0);
@@ -231,9 +225,8 @@ static void *produce(void *arg)
     return NULL;
 }
 
-static void many_threads_lose_nothing_and_keep_their_order(void **state)
+static void many_threads_lose_nothing_and_keep_their_order(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(50, MEMORY_BYTES_MIN);
     struct producer producers[PRODUCER_COUNT];
     pthread_t threads[PRODUCER_COUNT];
@@ -260,9 +253,8 @@ static void *close_it(void *arg)
     return NULL;
 }
 
-static void closing_ends_the_wait_and_what_was_accepted_is_still_taken(void **state)
+static void closing_ends_the_wait_and_what_was_accepted_is_still_taken(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(10, MEMORY_BYTES_MIN);
     struct job *jobs;
     pthread_t thread;
@@ -315,9 +307,8 @@ static void count_deliveries(struct delivery *chain, unsigned packets[256], unsi
     deliveries_destroy(chain);
 }
 
-static void replies_to_one_peer_travel_together(void **state)
+static void replies_to_one_peer_travel_together(void **)
 {
-    (void)state;
     struct outbox *outbox = outbox_create();
     unsigned packets[256];
     unsigned messages[256];
@@ -335,9 +326,8 @@ static void replies_to_one_peer_travel_together(void **state)
     outbox_destroy(outbox);
 }
 
-static void a_full_packet_is_followed_by_another(void **state)
+static void a_full_packet_is_followed_by_another(void **)
 {
-    (void)state;
     struct outbox *outbox = outbox_create();
     unsigned packets[256];
     unsigned messages[256];
@@ -353,9 +343,8 @@ static void a_full_packet_is_followed_by_another(void **state)
     outbox_destroy(outbox);
 }
 
-static void what_is_done_comes_out_in_order(void **state)
+static void what_is_done_comes_out_in_order(void **)
 {
-    (void)state;
     struct outbox *outbox = outbox_create();
     struct done_queue *queue = done_queue_create();
     struct job *jobs;
@@ -383,9 +372,8 @@ static void what_is_done_comes_out_in_order(void **state)
     outbox_destroy(outbox);
 }
 
-static void a_value_that_has_its_room_gets_into_a_full_queue(void **state)
+static void a_value_that_has_its_room_gets_into_a_full_queue(void **)
 {
-    (void)state;
     struct work_queue *queue = work_queue_create(1, MEMORY_BYTES_MIN);
     offer(queue, make_job(MESSAGE_PUT_DATA, 1, 0, 0));
     struct job *job = make_job(MESSAGE_PUT_DATA, 1, 1000, 1);

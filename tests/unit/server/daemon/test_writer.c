@@ -387,9 +387,8 @@ static void stage_offer_four(struct stage *stage)
 
 /* ---------------------------------------------------------------- cases */
 
-static void a_batch_is_one_transaction_and_then_its_replies(void **state)
+static void a_batch_is_one_transaction_and_then_its_replies(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -408,9 +407,8 @@ static void a_batch_is_one_transaction_and_then_its_replies(void **state)
     }
 }
 
-static void only_a_batch_that_nobody_waits_for_is_committed_lazily(void **state)
+static void only_a_batch_that_nobody_waits_for_is_committed_lazily(void **)
 {
-    (void)state;
     for (unsigned count = 1; count <= 2; count++) {
         struct stage stage;
         uint8_t statuses[OP_COUNT_MAX];
@@ -423,9 +421,8 @@ static void only_a_batch_that_nobody_waits_for_is_committed_lazily(void **state)
     }
 }
 
-static void when_the_disk_is_full_deletes_and_confirmations_still_get_through(void **state)
+static void when_the_disk_is_full_deletes_and_confirmations_still_get_through(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -442,9 +439,8 @@ static void when_the_disk_is_full_deletes_and_confirmations_still_get_through(vo
     assert_int_equal(script.written_count[4], 1);
 }
 
-static void when_the_disk_is_full_only_claims_that_need_room_are_refused(void **state)
+static void when_the_disk_is_full_only_claims_that_need_room_are_refused(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -459,9 +455,8 @@ static void when_the_disk_is_full_only_claims_that_need_room_are_refused(void **
     assert_int_equal(statuses[2], REPLY_OK);
 }
 
-static void when_nothing_gets_through_all_puts_are_told(void **state)
+static void when_nothing_gets_through_all_puts_are_told(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -479,9 +474,8 @@ static void when_nothing_gets_through_all_puts_are_told(void **state)
         assert_int_equal(script.written_count[op], 0);
 }
 
-static void damaged_records_cost_only_their_own_requests(void **state)
+static void damaged_records_cost_only_their_own_requests(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -501,9 +495,8 @@ static void damaged_records_cost_only_their_own_requests(void **state)
     }
 }
 
-static void a_disk_that_fails_ends_the_host_without_a_reply(void **state)
+static void a_disk_that_fails_ends_the_host_without_a_reply(void **)
 {
-    (void)state;
     static const struct {
         enum areg_error of_write;
         enum areg_error of_commit;
@@ -530,9 +523,8 @@ static void a_disk_that_fails_ends_the_host_without_a_reply(void **state)
     }
 }
 
-static void without_memory_a_batch_is_dropped_and_the_host_goes_on(void **state)
+static void without_memory_a_batch_is_dropped_and_the_host_goes_on(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -546,9 +538,8 @@ static void without_memory_a_batch_is_dropped_and_the_host_goes_on(void **state)
         assert_int_equal(statuses[op], 255);
 }
 
-static void sweeping_rides_with_puts_and_comes_by_itself(void **state)
+static void sweeping_rides_with_puts_and_comes_by_itself(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);
@@ -574,9 +565,8 @@ static void sweeping_rides_with_puts_and_comes_by_itself(void **state)
     assert_int_equal(script.tick_count, 1);
 }
 
-static void a_sweep_without_room_is_not_tried_again_and_again(void **state)
+static void a_sweep_without_room_is_not_tried_again_and_again(void **)
 {
-    (void)state;
     struct stage stage;
     uint8_t statuses[OP_COUNT_MAX];
     stage_open(&stage);

@@ -11,9 +11,8 @@
 
 #define NEWEST ((struct get_data){.want = WANT_NEWEST})
 
-static void keeps_exactly_the_newest_of_random_puts(void **state)
+static void keeps_exactly_the_newest_of_random_puts(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 100; run++) {
         static struct data_reply reply;
@@ -41,9 +40,8 @@ static void keeps_exactly_the_newest_of_random_puts(void **state)
     }
 }
 
-static void whatever_it_may_have_acknowledged_below_its_value_counts_as_trimmed(void **state)
+static void whatever_it_may_have_acknowledged_below_its_value_counts_as_trimmed(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("repl:3", 0);
     member_get_data("k", NEWEST, &reply);
@@ -55,9 +53,8 @@ static void whatever_it_may_have_acknowledged_below_its_value_counts_as_trimmed(
     world_close();
 }
 
-static void whoever_asks_for_a_replaced_value_gets_the_one_that_replaced_it(void **state)
+static void whoever_asks_for_a_replaced_value_gets_the_one_that_replaced_it(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("repl:3", 0);
     member_put("k", tag_of(1), 10);
@@ -70,9 +67,8 @@ static void whoever_asks_for_a_replaced_value_gets_the_one_that_replaced_it(void
     world_close();
 }
 
-static void a_rotten_copy_is_listed_as_damaged_and_never_sent_until_it_is_replaced(void **state)
+static void a_rotten_copy_is_listed_as_damaged_and_never_sent_until_it_is_replaced(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("repl:3", 0);
     member_put("k", tag_of(1), 9000);
@@ -88,9 +84,8 @@ static void a_rotten_copy_is_listed_as_damaged_and_never_sent_until_it_is_replac
     world_close();
 }
 
-static void without_room_only_what_would_be_stored_is_refused(void **state)
+static void without_room_only_what_would_be_stored_is_refused(void **)
 {
-    (void)state;
     member_open("repl:3", 0);
     member_put("k", tag_of(4), 30);
     store_set_quota(member_host()->store, 1, 0);
@@ -105,9 +100,8 @@ static void without_room_only_what_would_be_stored_is_refused(void **state)
     world_close();
 }
 
-static void what_is_confirmed_is_told_and_frees_nothing(void **state)
+static void what_is_confirmed_is_told_and_frees_nothing(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("repl:3", 0);
     member_confirm("k", tag_of(1));
@@ -132,9 +126,8 @@ static void what_is_confirmed_is_told_and_frees_nothing(void **state)
     world_close();
 }
 
-static void a_copy_of_another_size_does_not_fit(void **state)
+static void a_copy_of_another_size_does_not_fit(void **)
 {
-    (void)state;
     member_open("repl:3", 0);
     const struct entry entry = member_entry(tag_of(1), 30);
     assert_true(member_fits(&entry, member_fragment(tag_of(1), 30)));

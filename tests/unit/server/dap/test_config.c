@@ -81,9 +81,8 @@ static void expect_next(struct world *world, enum link_status status, const stru
 
 /* ---------------------------------------------------------------- links */
 
-static void the_first_successor_stays_whatever_else_is_written(void **state)
+static void the_first_successor_stays_whatever_else_is_written(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     expect_next(&world, LINK_NONE, NULL);
@@ -103,9 +102,8 @@ static void the_first_successor_stays_whatever_else_is_written(void **state)
     close_world(&world);
 }
 
-static void only_a_direct_successor_is_written(void **state)
+static void only_a_direct_successor_is_written(void **)
 {
-    (void)state;
     static struct world world;
     static struct described other;
     open_world(&world);
@@ -215,9 +213,8 @@ static void do_step(struct world *world, struct dumb *dumb, unsigned step)
     }
 }
 
-static void an_acceptor_does_what_a_dumb_one_does_in_all_short_lives(void **state)
+static void an_acceptor_does_what_a_dumb_one_does_in_all_short_lives(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     assert_int_equal(store_commit(world.txn), AREG_OK);
@@ -233,9 +230,8 @@ static void an_acceptor_does_what_a_dumb_one_does_in_all_short_lives(void **stat
     close_world(&world);
 }
 
-static void what_an_acceptor_said_is_so_after_a_crash(void **state)
+static void what_an_acceptor_said_is_so_after_a_crash(void **)
 {
-    (void)state;
     static struct world world;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 100; run++) {
@@ -250,9 +246,8 @@ static void what_an_acceptor_said_is_so_after_a_crash(void **state)
     }
 }
 
-static void no_ballot_is_no_ballot(void **state)
+static void no_ballot_is_no_ballot(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     const struct request prepare = {.kind = MESSAGE_PREPARE};
@@ -307,9 +302,8 @@ static bool accept_at(struct world *world, const struct proposer *proposer, unsi
     return world->reply.consensus.is_granted;
 }
 
-static void proposers_never_decide_two_successors(void **state)
+static void proposers_never_decide_two_successors(void **)
 {
-    (void)state;
     static struct world world;
     struct random_source random = test_random();
     unsigned decided_count = 0;
@@ -360,9 +354,8 @@ static enum reply_status register_host(struct world *world, const char *host, ui
     return world->reply.status;
 }
 
-static void of_a_member_that_genesis_named_the_first_incarnation_counts(void **state)
+static void of_a_member_that_genesis_named_the_first_incarnation_counts(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     for (unsigned i = 0; i < 3; i++)
@@ -381,9 +374,8 @@ static void of_a_member_that_genesis_named_the_first_incarnation_counts(void **s
     close_world(&world);
 }
 
-static void of_other_members_the_descriptor_says_which_incarnation_counts(void **state)
+static void of_other_members_the_descriptor_says_which_incarnation_counts(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     assert_int_equal(register_host(&world, "s1", 9), REPLY_DENIED);
@@ -408,9 +400,8 @@ static enum reply_status join(struct world *world, const struct described *d, co
     return world->reply.status;
 }
 
-static void whoever_is_listed_under_its_incarnation_may_join(void **state)
+static void whoever_is_listed_under_its_incarnation_may_join(void **)
 {
-    (void)state;
     static struct world world;
     uint32_t slot;
     open_world(&world);
@@ -444,9 +435,8 @@ static void whoever_is_listed_under_its_incarnation_may_join(void **state)
     close_world(&world);
 }
 
-static void nobody_joins_what_is_over(void **state)
+static void nobody_joins_what_is_over(void **)
 {
-    (void)state;
     static struct world world;
     static struct described later;
     open_world(&world);
@@ -492,9 +482,8 @@ static void expect_final(struct world *world, const struct described *final)
     assert_int_equal(reply.status, REPLY_UNKNOWN_CONFIG);
 }
 
-static void what_is_known_as_finalized_only_gets_later(void **state)
+static void what_is_known_as_finalized_only_gets_later(void **)
 {
-    (void)state;
     static struct world world;
     static struct described chain[8];
     struct random_source random = test_random();
@@ -516,9 +505,8 @@ static void what_is_known_as_finalized_only_gets_later(void **state)
     close_world(&world);
 }
 
-static void one_place_has_one_finalized_configuration(void **state)
+static void one_place_has_one_finalized_configuration(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world);
     /* Its parent's pending successor is another one (I1). */

@@ -49,16 +49,14 @@ static void open_with(size_t value_bytes)
     read_error = AREG_OK;
 }
 
-static int open_member(void **state)
+static int open_member(void **)
 {
-    (void)state;
     open_with(VALUE_BYTES);
     return 0;
 }
 
-static int close_member(void **state)
+static int close_member(void **)
 {
-    (void)state;
     world_close();
     slice_unref(&value);
     return 0;
@@ -158,9 +156,8 @@ static void leave_room(uint64_t bytes)
 
 /* ---------------------------------------------------------------- put-data */
 
-static void a_payload_is_cut_only_if_its_positions_and_size_and_checksum_fit(void **state)
+static void a_payload_is_cut_only_if_its_positions_and_size_and_checksum_fit(void **)
 {
-    (void)state;
     struct put_fragments fragments;
     struct config config = world.configs[0];
     const struct seat seat = {.config = &config};
@@ -182,9 +179,8 @@ static void a_payload_is_cut_only_if_its_positions_and_size_and_checksum_fit(voi
     assert_false(handoff_cut(&seat, &good, &fragments));
 }
 
-static void each_reply_shows_all_handoffs_of_its_tag_and_each_is_stored_once(void **state)
+static void each_reply_shows_all_handoffs_of_its_tag_and_each_is_stored_once(void **)
 {
-    (void)state;
     hold_own(1);
     hold_own(2);
     assert_int_equal(put(1, 0x02, HANDOFF_OF_WRITE), REPLY_OK);
@@ -196,9 +192,8 @@ static void each_reply_shows_all_handoffs_of_its_tag_and_each_is_stored_once(voi
     expect_stored(2, 0x0e, 0);
 }
 
-static void a_handoff_needs_the_entry_of_its_value_unless_that_is_trimmed(void **state)
+static void a_handoff_needs_the_entry_of_its_value_unless_that_is_trimmed(void **)
 {
-    (void)state;
     assert_int_equal(put(2, 0x02, HANDOFF_OF_WRITE), REPLY_INVALID);
     hold_own(2);
     struct request other = put_of(2, 0x02, HANDOFF_OF_WRITE);
@@ -217,9 +212,8 @@ static void a_handoff_needs_the_entry_of_its_value_unless_that_is_trimmed(void *
     assert_int_equal(try_put(put_of(4, 0x02, HANDOFF_OF_WRITE)), AREG_EIO);
 }
 
-static void without_room_a_handoff_exceeds_the_quota_or_is_hollow_or_is_refused(void **state)
+static void without_room_a_handoff_exceeds_the_quota_or_is_hollow_or_is_refused(void **)
 {
-    (void)state;
     static const struct {
         enum handoff_cause cause;
         bool is_disk_full;
@@ -243,9 +237,8 @@ static void without_room_a_handoff_exceeds_the_quota_or_is_hollow_or_is_refused(
     }
 }
 
-static void a_hollow_handoff_is_reported_once_and_filled_by_a_later_put(void **state)
+static void a_hollow_handoff_is_reported_once_and_filled_by_a_later_put(void **)
 {
-    (void)state;
     hold_own(1);
     leave_room(0);
     assert_true(put(1, 0x02, HANDOFF_OF_MOVE) == REPLY_OK && effect.hollow.bits == 0x02);
@@ -315,9 +308,8 @@ static void beyond_the_limit_the_smallest_tag_but_the_confirmed_one_gives_up_its
     }
 }
 
-static void a_refused_write_takes_the_bytes_of_no_other_tag(void **state)
+static void a_refused_write_takes_the_bytes_of_no_other_tag(void **)
 {
-    (void)state;
     take_all_rows(0);
     leave_room(FRAGMENT_BYTES);
     is_disk_full = true;
@@ -342,9 +334,8 @@ static uint32_t adopt(uint64_t z, uint32_t position, size_t missing_bytes)
     return kept.bits;
 }
 
-static void an_adoption_shows_only_handoffs_that_the_entry_has(void **state)
+static void an_adoption_shows_only_handoffs_that_the_entry_has(void **)
 {
-    (void)state;
     assert_int_equal(adopt(1, 0x02, 0), 0);
     hold_own(1);
     assert_int_equal(adopt(2, 0x02, 0), 0);
@@ -377,9 +368,8 @@ static void mend(struct request note)
     commit(&seat);
 }
 
-static void a_repair_fills_only_a_hollow_handoff_of_its_value_and_only_with_room(void **state)
+static void a_repair_fills_only_a_hollow_handoff_of_its_value_and_only_with_room(void **)
 {
-    (void)state;
     hold_own(1);
     leave_room(FRAGMENT_BYTES - 1);
     put(1, 0x02, HANDOFF_OF_MOVE);
@@ -399,9 +389,8 @@ static void a_repair_fills_only_a_hollow_handoff_of_its_value_and_only_with_room
     expect_stored(1, 0x02, 0);
 }
 
-static void a_repair_replaces_a_damaged_handoff_also_without_room(void **state)
+static void a_repair_replaces_a_damaged_handoff_also_without_room(void **)
 {
-    (void)state;
     hold_own(1);
     put(1, 0x06, HANDOFF_OF_WRITE);
     const struct seat seat = begin();

@@ -27,9 +27,8 @@ static void open_as(unsigned member_index, unsigned delta)
 
 /* ---------------------------------------------------------------- where a value is */
 
-static void a_location_names_a_majority_of_the_replicas_and_nobody_else(void **state)
+static void a_location_names_a_majority_of_the_replicas_and_nobody_else(void **)
 {
-    (void)state;
     static const char *const codes[] = {"ldr:3,3", "ldr:1,1", "ldr:2,4", "ldr:5,5", "ldr:1,6"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         struct code code;
@@ -63,9 +62,8 @@ static bool fits(unsigned member_index, struct entry entry, const uint8_t *fragm
     return member_fits(&entry, slice_borrow(fragment, bytes));
 }
 
-static void each_kind_takes_only_what_is_its_own(void **state)
+static void each_kind_takes_only_what_is_its_own(void **)
 {
-    (void)state;
     static const uint8_t location[] = {0x30, 0, 0, 0};
     static const uint8_t nobody[] = {0x07, 0, 0, 0};
     static const uint8_t value[] = {1, 2, 3, 4, 5};
@@ -95,9 +93,8 @@ static void each_kind_takes_only_what_is_its_own(void **state)
     world_close();
 }
 
-static void a_directory_gives_back_where_the_newest_value_is(void **state)
+static void a_directory_gives_back_where_the_newest_value_is(void **)
 {
-    (void)state;
     open_as(DIRECTORY, 8);
     for (uint8_t z = 1; z <= 3; z++) {
         const uint8_t location[] = {(uint8_t)(0x38 ^ (8 << (z - 1))), 0, 0, 0};
@@ -125,9 +122,8 @@ static void assert_gives(uint64_t asked, uint64_t given)
     assert_true(given == 0 || tag_equal(reply.fragment_tag, tag_of(given)));
 }
 
-static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(void **state)
+static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(void **)
 {
-    (void)state;
     open_as(REPLICA, 8);
     for (unsigned z = 2; z <= 8; z += 2)
         member_put("k", tag_of(z), 100 * z);
@@ -154,9 +150,8 @@ static void for_a_dropped_value_a_replica_gives_the_newest_that_is_confirmed(voi
     world_close();
 }
 
-static void what_is_not_superseded_stays_whatever_delta_says(void **state)
+static void what_is_not_superseded_stays_whatever_delta_says(void **)
 {
-    (void)state;
     open_as(REPLICA, 0);
     for (unsigned z = 1; z <= 20; z++)
         member_put("k", tag_of(z), 10);

@@ -12,9 +12,8 @@
 
 /* ---------------------------------------------------------------- put-data */
 
-static void directories_hear_of_a_value_when_a_majority_of_the_replicas_has_it(void **state)
+static void directories_hear_of_a_value_when_a_majority_of_the_replicas_has_it(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     asks_begin_put(WRITER, nth_tag(1));
     asks_send(WRITER);
@@ -36,9 +35,8 @@ static void directories_hear_of_a_value_when_a_majority_of_the_replicas_has_it(v
     asks_close();
 }
 
-static void a_write_takes_three_rounds_and_its_value_to_each_replica(void **state)
+static void a_write_takes_three_rounds_and_its_value_to_each_replica(void **)
 {
-    (void)state;
     asks_open("ldr:5,3", 8);
     const struct voters all = voters_all(8);
     asks_begin_get_tag(WRITER);
@@ -58,9 +56,8 @@ static void a_write_takes_three_rounds_and_its_value_to_each_replica(void **stat
     asks_close();
 }
 
-static void a_write_does_without_as_many_of_each_kind_as_may_be_down(void **state)
+static void a_write_does_without_as_many_of_each_kind_as_may_be_down(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     unsigned number = 1;
     for (unsigned directory = A; directory <= C; directory++)
@@ -86,9 +83,8 @@ static void a_write_does_without_as_many_of_each_kind_as_may_be_down(void **stat
     asks_close();
 }
 
-static void what_replicas_have_alone_is_no_tag(void **state)
+static void what_replicas_have_alone_is_no_tag(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(3), these(X, Y, Z), (struct voters){0});
@@ -111,9 +107,8 @@ static void give(unsigned member, enum reply_status status, bool is_full)
         assert_int_equal(ask_receive(ask, world.now_ns, member, &reply), AREG_OK);
 }
 
-static void a_write_is_refused_at_once_by_too_many_of_one_kind(void **state)
+static void a_write_is_refused_at_once_by_too_many_of_one_kind(void **)
 {
-    (void)state;
     static const struct {
         struct voters refusing;
         bool is_fatal;
@@ -153,9 +148,8 @@ static void a_write_is_refused_at_once_by_too_many_of_one_kind(void **state)
     asks_close();
 }
 
-static void directories_are_asked_for_room_for_a_location_only(void **state)
+static void directories_are_asked_for_room_for_a_location_only(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     asks_begin_get_tag(WRITER);
     asks_send(WRITER);
@@ -168,9 +162,8 @@ static void directories_are_asked_for_room_for_a_location_only(void **state)
 
 /* ---------------------------------------------------------------- get-data, when all is well */
 
-static void an_uncontended_read_takes_one_round_and_one_value(void **state)
+static void an_uncontended_read_takes_one_round_and_one_value(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     asks_begin_get(READER, true, false);
     asks_settle(READER, ALL, 0);
@@ -197,9 +190,8 @@ static void an_uncontended_read_takes_one_round_and_one_value(void **state)
     asks_close();
 }
 
-static void a_stat_takes_one_round_and_no_value(void **state)
+static void a_stat_takes_one_round_and_no_value(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     spend();
@@ -212,9 +204,8 @@ static void a_stat_takes_one_round_and_no_value(void **state)
     asks_close();
 }
 
-static void a_read_does_without_a_directory_and_a_replica(void **state)
+static void a_read_does_without_a_directory_and_a_replica(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     for (unsigned directory = A; directory <= C; directory++)
@@ -228,9 +219,8 @@ static void a_read_does_without_a_directory_and_a_replica(void **state)
     asks_close();
 }
 
-static void slow_replicas_are_asked_last(void **state)
+static void slow_replicas_are_asked_last(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     asks.options.slow = these(X, Z, Z);
@@ -245,9 +235,8 @@ static void slow_replicas_are_asked_last(void **state)
     asks_close();
 }
 
-static void directories_tell_which_replicas_to_ask(void **state)
+static void directories_tell_which_replicas_to_ask(void **)
 {
-    (void)state;
     asks_open("ldr:3,5", 8);
     put(nth_tag(1), voters_all(8));
     /* The first two replicas lack it. */
@@ -263,9 +252,8 @@ static void directories_tell_which_replicas_to_ask(void **state)
 
 /* ---------------------------------------------------------------- get-data: writing back */
 
-static void what_few_directories_list_is_told_to_the_others_and_costs_no_value(void **state)
+static void what_few_directories_list_is_told_to_the_others_and_costs_no_value(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Y, Y), these(B, B, B));
@@ -291,9 +279,8 @@ static void what_few_directories_list_is_told_to_the_others_and_costs_no_value(v
     asks_close();
 }
 
-static void nothing_is_returned_before_a_majority_of_the_directories_has_it(void **state)
+static void nothing_is_returned_before_a_majority_of_the_directories_has_it(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Y, Z), these(B, B, B));
@@ -323,9 +310,8 @@ static void nothing_is_returned_before_a_majority_of_the_directories_has_it(void
     asks_close();
 }
 
-static void a_write_back_that_is_lost_is_sent_again_whatever_else_arrives(void **state)
+static void a_write_back_that_is_lost_is_sent_again_whatever_else_arrives(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Y, Z), these(B, B, B));

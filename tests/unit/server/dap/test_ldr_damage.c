@@ -17,9 +17,8 @@ static void confirm(struct tag tag, struct voters members)
 
 /* ---------------------------------------------------------------- get-data: what is dropped meanwhile */
 
-static void a_value_that_was_dropped_is_made_good_by_a_newer_one_that_is_complete(void **state)
+static void a_value_that_was_dropped_is_made_good_by_a_newer_one_that_is_complete(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 0);
     put(nth_tag(1), ALL);
     asks_begin_get(READER, true, false);
@@ -39,9 +38,8 @@ static void a_value_that_was_dropped_is_made_good_by_a_newer_one_that_is_complet
     asks_close();
 }
 
-static void of_the_replicas_that_dropped_it_one_that_has_the_newer_one_is_found(void **state)
+static void of_the_replicas_that_dropped_it_one_that_has_the_newer_one_is_found(void **)
 {
-    (void)state;
     /* Y never got the newer one, X has dropped everything, Z has it and does not know that it is complete. */
     asks_open("ldr:3,5", 0);
     enum { P = 3, Q, R, S, T };
@@ -63,9 +61,8 @@ static void of_the_replicas_that_dropped_it_one_that_has_the_newer_one_is_found(
     asks_close();
 }
 
-static void a_newer_value_that_no_directory_knows_is_never_returned(void **state)
+static void a_newer_value_that_no_directory_knows_is_never_returned(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 0);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Y, Z), (struct voters){0});
@@ -78,9 +75,8 @@ static void a_newer_value_that_no_directory_knows_is_never_returned(void **state
     asks_close();
 }
 
-static void what_a_directory_has_trimmed_counts(void **state)
+static void what_a_directory_has_trimmed_counts(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     /* Tag 2 has completed when the question is asked; B does not have it. */
@@ -102,9 +98,8 @@ static void what_a_directory_has_trimmed_counts(void **state)
 
 /* ---------------------------------------------------------------- get-data: damage */
 
-static void a_damaged_value_is_fetched_elsewhere(void **state)
+static void a_damaged_value_is_fetched_elsewhere(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     asks_rot(X, nth_tag(1));
@@ -126,9 +121,8 @@ static void a_damaged_value_is_fetched_elsewhere(void **state)
     asks_close();
 }
 
-static void where_a_value_is_can_be_damaged_too(void **state)
+static void where_a_value_is_can_be_damaged_too(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Z, Z), these(B, B, B));
@@ -143,9 +137,8 @@ static void where_a_value_is_can_be_damaged_too(void **state)
     asks_close();
 }
 
-static void a_value_that_is_damaged_on_its_way_is_asked_for_again(void **state)
+static void a_value_that_is_damaged_on_its_way_is_asked_for_again(void **)
 {
-    (void)state;
     asks_open("ldr:1,1", 8);
     asks_begin_put(WRITER, nth_tag(1));
     asks_settle(WRITER, voters_all(2), 0);
@@ -191,9 +184,8 @@ static void spoil_values(bool is_bent, unsigned times)
     }
 }
 
-static void only_a_value_that_is_damaged_on_its_way_time_after_time_is_lost(void **state)
+static void only_a_value_that_is_damaged_on_its_way_time_after_time_is_lost(void **)
 {
-    (void)state;
     asks_open("ldr:1,1", 8);
     asks_begin_put(WRITER, nth_tag(1));
     asks_settle(WRITER, voters_all(2), 0);
@@ -206,9 +198,8 @@ static void only_a_value_that_is_damaged_on_its_way_time_after_time_is_lost(void
     asks_close();
 }
 
-static void deletes_and_empty_values_are_read_without_a_replica(void **state)
+static void deletes_and_empty_values_are_read_without_a_replica(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     const struct tag empty = {6, 1};
     put(empty, ALL);
@@ -220,9 +211,8 @@ static void deletes_and_empty_values_are_read_without_a_replica(void **state)
 
 /* ---------------------------------------------------------------- successors */
 
-static void only_directories_are_told_of_a_successor_and_show_it(void **state)
+static void only_directories_are_told_of_a_successor_and_show_it(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     asks_begin_get(READER, true, true);
@@ -243,9 +233,8 @@ static void only_directories_are_told_of_a_successor_and_show_it(void **state)
     asks_close();
 }
 
-static void the_last_phase_of_a_put_tells_of_a_successor(void **state)
+static void the_last_phase_of_a_put_tells_of_a_successor(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     asks_begin_get(READER, true, true);
     asks_settle(READER, ALL, 0);
@@ -257,9 +246,8 @@ static void the_last_phase_of_a_put_tells_of_a_successor(void **state)
     asks_close();
 }
 
-static void a_read_that_sees_a_successor_leaves_the_rest_to_the_operation(void **state)
+static void a_read_that_sees_a_successor_leaves_the_rest_to_the_operation(void **)
 {
-    (void)state;
     asks_open("ldr:3,3", 8);
     put(nth_tag(1), ALL);
     leave(nth_tag(2), these(X, Y, Z), these(B, B, B));

@@ -213,23 +213,20 @@ static void check_code(const char *code)
         assert_true(done_counts[kind] > 100);
 }
 
-static void replication_keeps_what_it_promises(void **state)
+static void replication_keeps_what_it_promises(void **)
 {
-    (void)state;
     check_code("repl:3");
     check_code("repl:4");
 }
 
-static void treas_keeps_what_it_promises(void **state)
+static void treas_keeps_what_it_promises(void **)
 {
-    (void)state;
     check_code("rs:5,3");
     check_code("rs:6,2");
 }
 
-static void ldr_keeps_what_it_promises(void **state)
+static void ldr_keeps_what_it_promises(void **)
 {
-    (void)state;
     static const char *const codes[] = {"ldr:3,3", "ldr:5,3", "ldr:1,1", "ldr:2,4", "ldr:1,5", "ldr:4,1"};
     for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++)
         check_code(codes[i]);

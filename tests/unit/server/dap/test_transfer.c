@@ -101,9 +101,8 @@ static struct stored_transfer job_of(struct world *world)
     return job;
 }
 
-static void slices_add_up_and_survive(void **state)
+static void slices_add_up_and_survive(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
     assert_int_equal(progress_of(&world)->parts_given, 0);
@@ -121,9 +120,8 @@ static void slices_add_up_and_survive(void **state)
     close_world(&world);
 }
 
-static void registers_come_from_the_configuration_before_only(void **state)
+static void registers_come_from_the_configuration_before_only(void **)
 {
-    (void)state;
     static struct world world;
     static struct described other;
     open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
@@ -137,9 +135,8 @@ static void registers_come_from_the_configuration_before_only(void **state)
     close_world(&world);
 }
 
-static void a_pace_holds_until_another_is_set(void **state)
+static void a_pace_holds_until_another_is_set(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
     /* Also before there is anything to do. */
@@ -156,9 +153,8 @@ static void a_pace_holds_until_another_is_set(void **state)
     close_world(&world);
 }
 
-static void progress_is_kept_up_to_a_key_and_slice_by_slice(void **state)
+static void progress_is_kept_up_to_a_key_and_slice_by_slice(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
     give(&world, &(struct transfer){.parts = 0xF}, descriptor_of(&world.c));
@@ -180,9 +176,8 @@ static void progress_is_kept_up_to_a_key_and_slice_by_slice(void **state)
     close_world(&world);
 }
 
-static void stuck_registers_are_told_until_there_is_progress(void **state)
+static void stuck_registers_are_told_until_there_is_progress(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
     const struct transferred stuck = {.stuck_count = 5};
@@ -200,9 +195,8 @@ static void stuck_registers_are_told_until_there_is_progress(void **state)
     close_world(&world);
 }
 
-static void what_is_finalized_is_moved(void **state)
+static void what_is_finalized_is_moved(void **)
 {
-    (void)state;
     for (unsigned had_job = 0; had_job <= 1; had_job++) {
         static struct world world;
         open_world(&world, "rs:5,3", "rs:6,3", HOSTS);
@@ -313,9 +307,8 @@ static void expect_nothing(struct world *world)
 static const size_t SIZES[] = {0, 1, 2, 3, 100, 3001, 50000};
 enum { SIZE_COUNT = sizeof SIZES / sizeof SIZES[0] };
 
-static void an_adopted_fragment_is_the_one_that_the_new_code_makes(void **state)
+static void an_adopted_fragment_is_the_one_that_the_new_code_makes(void **)
 {
-    (void)state;
     static const struct {
         const char *from;
         const char *to;
@@ -345,9 +338,8 @@ static void an_adopted_fragment_is_the_one_that_the_new_code_makes(void **state)
     }
 }
 
-static void at_every_position_a_fragment_is_the_same_whatever_n(void **state)
+static void at_every_position_a_fragment_is_the_same_whatever_n(void **)
 {
-    (void)state;
     static uint8_t bytes[1000];
     struct random_source random = test_random();
     random_fill(&random, bytes, sizeof bytes);
@@ -367,9 +359,8 @@ static void at_every_position_a_fragment_is_the_same_whatever_n(void **state)
     }
 }
 
-static void another_position_or_another_k_makes_other_fragments(void **state)
+static void another_position_or_another_k_makes_other_fragments(void **)
 {
-    (void)state;
     static const struct {
         const char *from;
         const char *to;
@@ -385,9 +376,8 @@ static void another_position_or_another_k_makes_other_fragments(void **state)
     }
 }
 
-static void who_was_no_member_before_has_nothing_to_adopt(void **state)
+static void who_was_no_member_before_has_nothing_to_adopt(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:5,3", HOSTS);
     const struct request request = {.key = KEY, .adopt.entry = put_into(&world.parent, tag_of(1), KEY)};
@@ -397,9 +387,8 @@ static void who_was_no_member_before_has_nothing_to_adopt(void **state)
     close_world(&world);
 }
 
-static void only_the_very_entry_is_adopted(void **state)
+static void only_the_very_entry_is_adopted(void **)
 {
-    (void)state;
     static const char *const codes[] = {"rs:5,3", "repl:5"};
     for (unsigned i = 0; i < 2; i++) {
         static struct world world;
@@ -425,9 +414,8 @@ static void only_the_very_entry_is_adopted(void **state)
     }
 }
 
-static void an_older_entry_is_adopted_from_among_newer_ones(void **state)
+static void an_older_entry_is_adopted_from_among_newer_ones(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:5,3", HOSTS);
     struct entry entry = {0};
@@ -441,9 +429,8 @@ static void an_older_entry_is_adopted_from_among_newer_ones(void **state)
     close_world(&world);
 }
 
-static void a_delete_is_adopted_without_a_fragment(void **state)
+static void a_delete_is_adopted_without_a_fragment(void **)
 {
-    (void)state;
     static struct world world;
     struct answer_effect effect;
     struct data_reply data;
@@ -458,9 +445,8 @@ static void a_delete_is_adopted_without_a_fragment(void **state)
     close_world(&world);
 }
 
-static void damage_is_neither_adopted_nor_taken_for_adopted(void **state)
+static void damage_is_neither_adopted_nor_taken_for_adopted(void **)
 {
-    (void)state;
     static uint8_t value[9000];
     for (unsigned new_is_damaged = 0; new_is_damaged <= 1; new_is_damaged++) {
         static struct world world;
@@ -481,9 +467,8 @@ static void damage_is_neither_adopted_nor_taken_for_adopted(void **state)
     }
 }
 
-static void without_room_nothing_is_adopted(void **state)
+static void without_room_nothing_is_adopted(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "rs:5,3", "rs:5,3", HOSTS);
     const struct entry entry = put_into(&world.parent, tag_of(1), slice_borrow("value", 5));
@@ -501,9 +486,8 @@ static struct store_stats stats_of(const struct world *world)
     return stats;
 }
 
-static void a_large_fragment_needs_no_room_whether_it_is_adopted_or_sent(void **state)
+static void a_large_fragment_needs_no_room_whether_it_is_adopted_or_sent(void **)
 {
-    (void)state;
     static const uint8_t bytes[9000] = {1};
     const struct slice value = slice_borrow(bytes, sizeof bytes);
     for (unsigned i = 0; i < 4; i++) {
@@ -524,9 +508,8 @@ static void a_large_fragment_needs_no_room_whether_it_is_adopted_or_sent(void **
     }
 }
 
-static void a_fragment_that_is_damaged_or_marked_is_not_shared(void **state)
+static void a_fragment_that_is_damaged_or_marked_is_not_shared(void **)
 {
-    (void)state;
     static const uint8_t bytes[9000] = {1};
     const struct slice value = slice_borrow(bytes, sizeof bytes);
     for (unsigned is_marked = 0; is_marked <= 1; is_marked++) {
@@ -552,9 +535,8 @@ static void a_fragment_that_is_damaged_or_marked_is_not_shared(void **state)
     }
 }
 
-static void what_a_newer_one_has_replaced_counts_as_adopted(void **state)
+static void what_a_newer_one_has_replaced_counts_as_adopted(void **)
 {
-    (void)state;
     static struct world world;
     open_world(&world, "repl:5", "repl:5", HOSTS);
     const struct entry entry = put_into(&world.parent, tag_of(1), slice_borrow("value", 5));

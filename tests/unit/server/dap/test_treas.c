@@ -174,9 +174,8 @@ static void assert_all_fragments(const char *key)
     }
 }
 
-static void lists_exactly_what_the_rules_leave_of_random_histories(void **state)
+static void lists_exactly_what_the_rules_leave_of_random_histories(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 150; run++) {
         static struct model models[2];
@@ -198,9 +197,8 @@ static void lists_exactly_what_the_rules_leave_of_random_histories(void **state)
 
 /* ---------------------------------------------------------------- one rule each */
 
-static void a_register_that_was_never_written_is_empty_and_leaves_no_record(void **state)
+static void a_register_that_was_never_written_is_empty_and_leaves_no_record(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 1);
     member_get_data("k", NEWEST, &reply);
@@ -214,9 +212,8 @@ static void a_register_that_was_never_written_is_empty_and_leaves_no_record(void
     world_close();
 }
 
-static void a_late_old_tag_never_evicts_a_newer_one(void **state)
+static void a_late_old_tag_never_evicts_a_newer_one(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 0);
     member_put("k", tag_of(5), 30);
@@ -230,9 +227,8 @@ static void a_late_old_tag_never_evicts_a_newer_one(void **state)
     world_close();
 }
 
-static void entries_at_or_above_confirmed_stay_whatever_delta_says(void **state)
+static void entries_at_or_above_confirmed_stay_whatever_delta_says(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 1);
     member_put("k", tag_of(1), 30);
@@ -249,9 +245,8 @@ static void entries_at_or_above_confirmed_stay_whatever_delta_says(void **state)
     world_close();
 }
 
-static void delta_superseded_entries_stay_beside_the_newest(void **state)
+static void delta_superseded_entries_stay_beside_the_newest(void **)
 {
-    (void)state;
     for (unsigned delta = 0; delta <= 4; delta++) {
         static struct data_reply reply;
         member_open("rs:5,3", delta);
@@ -265,9 +260,8 @@ static void delta_superseded_entries_stay_beside_the_newest(void **state)
     }
 }
 
-static void superseded_entries_go_early_if_lineages_outweigh_their_fragments(void **state)
+static void superseded_entries_go_early_if_lineages_outweigh_their_fragments(void **)
 {
-    (void)state;
     static const struct {
         unsigned writer_count, value_bytes, confirmed_z, kept_count;
     } cases[] = {{1, 30, 50, 9}, {32, 30, 50, 1}, {32, 30, 47, 4}, {32, 3000, 50, 9}};
@@ -291,9 +285,8 @@ static void superseded_entries_go_early_if_lineages_outweigh_their_fragments(voi
     }
 }
 
-static void past_the_limit_of_entries_the_smallest_goes_and_is_counted(void **state)
+static void past_the_limit_of_entries_the_smallest_goes_and_is_counted(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 0);
     for (uint64_t z = 1; z <= ENTRY_COUNT_MAX; z++)
@@ -318,9 +311,8 @@ static void past_the_limit_of_entries_the_smallest_goes_and_is_counted(void **st
     world_close();
 }
 
-static void past_the_limit_of_bytes_the_smallest_goes_and_is_counted(void **state)
+static void past_the_limit_of_bytes_the_smallest_goes_and_is_counted(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:3,1", 0);
     const unsigned fitting_count = ENTRY_FRAGMENT_BYTES_MAX / AREG_VALUE_BYTES_MAX;
@@ -343,9 +335,8 @@ static void past_the_limit_of_bytes_the_smallest_goes_and_is_counted(void **stat
     world_close();
 }
 
-static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **state)
+static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **)
 {
-    (void)state;
     static struct data_reply before, after;
     member_open("rs:5,3", 0);
     member_put("k", tag_of(4), 30);
@@ -366,9 +357,8 @@ static void a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged(void **
     world_close();
 }
 
-static void a_listed_tag_again_changes_nothing(void **state)
+static void a_listed_tag_again_changes_nothing(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 0);
     member_put("k", tag_of(4), 30);
@@ -384,9 +374,8 @@ static void a_listed_tag_again_changes_nothing(void **state)
     world_close();
 }
 
-static void a_sweep_drops_only_what_is_below_its_tag_and_below_confirmed(void **state)
+static void a_sweep_drops_only_what_is_below_its_tag_and_below_confirmed(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 4);
     for (uint64_t z = 1; z <= 5; z++)
@@ -403,9 +392,8 @@ static void a_sweep_drops_only_what_is_below_its_tag_and_below_confirmed(void **
     world_close();
 }
 
-static void confirmed_never_goes_back(void **state)
+static void confirmed_never_goes_back(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 4);
     member_put("k", tag_of(4), 30);
@@ -417,9 +405,8 @@ static void confirmed_never_goes_back(void **state)
     world_close();
 }
 
-static void a_late_put_that_leaves_a_superseded_entry_says_below_what(void **state)
+static void a_late_put_that_leaves_a_superseded_entry_says_below_what(void **)
 {
-    (void)state;
     member_open("rs:5,3", 2);
     assert_true(tag_is_zero(member_put("k", tag_of(5), 30).superseded));
     member_confirm("k", tag_of(5));
@@ -433,9 +420,8 @@ static void a_late_put_that_leaves_a_superseded_entry_says_below_what(void **sta
     world_close();
 }
 
-static void puts_trim_by_what_is_known_to_be_confirmed(void **state)
+static void puts_trim_by_what_is_known_to_be_confirmed(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 0);
     for (uint64_t z = 1; z <= 5; z++)
@@ -453,9 +439,8 @@ static void puts_trim_by_what_is_known_to_be_confirmed(void **state)
     world_close();
 }
 
-static void without_room_only_what_would_be_stored_is_refused(void **state)
+static void without_room_only_what_would_be_stored_is_refused(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 0);
     member_put("k", tag_of(4), 30);
@@ -480,9 +465,8 @@ static void without_room_only_what_would_be_stored_is_refused(void **state)
     world_close();
 }
 
-static void without_room_a_value_replaces_a_larger_one_and_no_older_one_is_kept(void **state)
+static void without_room_a_value_replaces_a_larger_one_and_no_older_one_is_kept(void **)
 {
-    (void)state;
     member_open("rs:5,3", 8);
     member_put("k", tag_of(1), 30000);
     store_set_quota(member_host()->store, 1, 0);
@@ -498,9 +482,8 @@ static void without_room_a_value_replaces_a_larger_one_and_no_older_one_is_kept(
     world_close();
 }
 
-static void a_write_that_has_begun_may_end_within_a_margin_above_the_quota(void **state)
+static void a_write_that_has_begun_may_end_within_a_margin_above_the_quota(void **)
 {
-    (void)state;
     member_open("rs:5,3", 0);
     member_put("k", tag_of(1), 240000);
     const uint64_t quota_bytes = test_host_stats(member_host()).used_bytes;
@@ -516,9 +499,8 @@ static void a_write_that_has_begun_may_end_within_a_margin_above_the_quota(void 
     world_close();
 }
 
-static void a_rotten_fragment_is_listed_as_damaged_and_never_sent(void **state)
+static void a_rotten_fragment_is_listed_as_damaged_and_never_sent(void **)
 {
-    (void)state;
     /* Small ones stand in the record, large ones in pieces. */
     static const uint32_t value_sizes[] = {1, 30, 100000};
     for (unsigned i = 0; i < sizeof value_sizes / sizeof value_sizes[0]; i++) {
@@ -545,9 +527,8 @@ static void a_rotten_fragment_is_listed_as_damaged_and_never_sent(void **state)
     }
 }
 
-static void a_fetch_of_a_tag_that_is_not_there_brings_the_list_alone(void **state)
+static void a_fetch_of_a_tag_that_is_not_there_brings_the_list_alone(void **)
 {
-    (void)state;
     static struct data_reply reply;
     member_open("rs:5,3", 2);
     member_put("k", tag_of(4), 30);
@@ -560,9 +541,8 @@ static void a_fetch_of_a_tag_that_is_not_there_brings_the_list_alone(void **stat
     world_close();
 }
 
-static void each_kind_of_misfit_is_refused(void **state)
+static void each_kind_of_misfit_is_refused(void **)
 {
-    (void)state;
     member_open("rs:5,3", 2);
     const struct tag tag = tag_of(4);
     const struct entry good = member_entry(tag, 31);

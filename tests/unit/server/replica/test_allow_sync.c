@@ -94,9 +94,8 @@ static struct allow_list *list_of(char letter, bool is_removed, struct allow_clo
     return list;
 }
 
-static int create_for_a(void **state)
+static int create_for_a(void **)
 {
-    (void)state;
     struct allow_list *list = list_of('a', false, (struct allow_closing){0});
     shard_table_fini(&contacts.final);
     memset(&contacts, 0, sizeof contacts);
@@ -107,23 +106,20 @@ static int create_for_a(void **state)
     return 0;
 }
 
-static int destroy(void **state)
+static int destroy(void **)
 {
-    (void)state;
     allow_sync_fini(&sync);
     return 0;
 }
 
-static void a_sole_member_needs_nobody(void **state)
+static void a_sole_member_needs_nobody(void **)
 {
-    (void)state;
     call("a", NULL);
     assert_int_equal(allow_sync_compared_ns(&sync), UINT64_MAX);
 }
 
-static void the_list_is_as_recent_as_the_oldest_reply_of_the_latest_majority(void **state)
+static void the_list_is_as_recent_as_the_oldest_reply_of_the_latest_majority(void **)
 {
-    (void)state;
     call("bcade", NULL);
     hear('b', 30);
     assert_int_equal(allow_sync_compared_ns(&sync), 0);
@@ -135,9 +131,8 @@ static void the_list_is_as_recent_as_the_oldest_reply_of_the_latest_majority(voi
     assert_int_equal(allow_sync_compared_ns(&sync), 30);
 }
 
-static void half_of_the_members_are_no_majority(void **state)
+static void half_of_the_members_are_no_majority(void **)
 {
-    (void)state;
     call("abcd", NULL);
     hear('b', 10);
     assert_int_equal(allow_sync_compared_ns(&sync), 0);
@@ -145,9 +140,8 @@ static void half_of_the_members_are_no_majority(void **state)
     assert_int_equal(allow_sync_compared_ns(&sync), 10);
 }
 
-static void one_own_configuration_is_enough_and_a_foreign_one_is_not(void **state)
+static void one_own_configuration_is_enough_and_a_foreign_one_is_not(void **)
 {
-    (void)state;
     call("abc", "def");
     hear('d', 10);
     hear('e', 10);
@@ -156,9 +150,8 @@ static void one_own_configuration_is_enough_and_a_foreign_one_is_not(void **stat
     assert_int_equal(allow_sync_compared_ns(&sync), 10);
 }
 
-static void a_former_member_leaves_the_contacts_and_counts_no_more(void **state)
+static void a_former_member_leaves_the_contacts_and_counts_no_more(void **)
 {
-    (void)state;
     call("abc", NULL);
     hear('b', 10);
     call("acd", NULL);
@@ -168,17 +161,15 @@ static void a_former_member_leaves_the_contacts_and_counts_no_more(void **state)
     assert_int_equal(allow_sync_compared_ns(&sync), 0);
 }
 
-static void another_host_at_the_address_of_a_member_does_not_count(void **state)
+static void another_host_at_the_address_of_a_member_does_not_count(void **)
 {
-    (void)state;
     call("abc", NULL);
     assert_false(hear_from('b', 'c', ROLE_HOST, 10));
     assert_int_equal(allow_sync_compared_ns(&sync), 0);
 }
 
-static void a_host_without_a_key_counts_until_the_cluster_is_closed(void **state)
+static void a_host_without_a_key_counts_until_the_cluster_is_closed(void **)
 {
-    (void)state;
     call("abc", NULL);
     assert_true(hear_from('b', 'b', ROLE_OPEN, 10));
     assert_int_equal(allow_sync_compared_ns(&sync), 10);
@@ -188,9 +179,8 @@ static void a_host_without_a_key_counts_until_the_cluster_is_closed(void **state
     assert_int_equal(allow_sync_compared_ns(&sync), 0);
 }
 
-static void a_member_of_nothing_needs_any_host_except_itself(void **state)
+static void a_member_of_nothing_needs_any_host_except_itself(void **)
 {
-    (void)state;
     contacts_begin(&contacts);
     add("bcd");
     contacts_add_host(&contacts, &(struct host_id){{0}}, "tcp://b:1");
@@ -205,9 +195,8 @@ static void a_member_of_nothing_needs_any_host_except_itself(void **state)
     assert_int_equal(allow_sync_compared_ns(&sync), 20);
 }
 
-static void a_host_that_has_joined_through_a_key_is_not_confirmed_by_a_host_without_one(void **state)
+static void a_host_that_has_joined_through_a_key_is_not_confirmed_by_a_host_without_one(void **)
 {
-    (void)state;
     call("bcd", NULL);
     sync.has_keyed_seed = true;
     assert_true(hear_from('b', 'b', ROLE_OPEN, 10));
@@ -216,9 +205,8 @@ static void a_host_that_has_joined_through_a_key_is_not_confirmed_by_a_host_with
     assert_true(sync.is_confirmed);
 }
 
-static void a_host_that_joins_is_not_confirmed_by_one_that_has_stored_no_list_yet(void **state)
+static void a_host_that_joins_is_not_confirmed_by_one_that_has_stored_no_list_yet(void **)
 {
-    (void)state;
     struct allow_list *empty = NULL;
     struct allow_list *closed = list_of('a', false, (struct allow_closing){.is_closed = true, .version = 1});
     assert_int_equal(allow_sync_load(&empty, NULL), AREG_OK);
@@ -234,9 +222,8 @@ static void a_host_that_joins_is_not_confirmed_by_one_that_has_stored_no_list_ye
     allow_unref(closed);
 }
 
-static void a_host_that_another_lists_as_removed_is_not_believed(void **state)
+static void a_host_that_another_lists_as_removed_is_not_believed(void **)
 {
-    (void)state;
     struct allow_list *forged = list_of('x', false, (struct allow_closing){0});
     struct allow_list *removal = list_of('b', true, (struct allow_closing){0});
     call("abc", NULL);
@@ -251,9 +238,8 @@ static void a_host_that_another_lists_as_removed_is_not_believed(void **state)
     allow_unref(removal);
 }
 
-static void a_slow_reply_counts_and_a_lost_one_is_asked_for_again(void **state)
+static void a_slow_reply_counts_and_a_lost_one_is_asked_for_again(void **)
 {
-    (void)state;
     static struct reply reply = {.kind = MESSAGE_ALLOW, .op = 1};
     const uint64_t late_ns = UINT64_C(2000000000);
     struct request request;
@@ -276,9 +262,8 @@ static void a_slow_reply_counts_and_a_lost_one_is_asked_for_again(void **state)
     assert_true(allow_sync_ask(&sync, sync.round_ns, b, &(struct request){.op = 5}, &request));
 }
 
-static void members_that_do_not_fit_the_contacts_count_as_silent(void **state)
+static void members_that_do_not_fit_the_contacts_count_as_silent(void **)
 {
-    (void)state;
     char address[32];
     contacts_begin(&contacts);
     for (unsigned i = 0; i < DEALER_COUNT_MAX - 1; i++) {

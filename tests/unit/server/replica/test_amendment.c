@@ -27,9 +27,8 @@ static struct allow_list *readers(unsigned count)
     return list;
 }
 
-static void a_full_list_takes_removals_and_the_closing_but_no_new_key(void **state)
+static void a_full_list_takes_removals_and_the_closing_but_no_new_key(void **)
 {
-    (void)state;
     struct allow_record records[] = {record_of(7, ROLE_READ, 1), record_of(ALLOW_RECORD_COUNT_MAX, ROLE_READ, 1)};
     records[0].is_removed = true;
     struct allow_list *changes = list_of(records, 2, true);
@@ -48,9 +47,8 @@ static void a_full_list_takes_removals_and_the_closing_but_no_new_key(void **sta
     allow_unref(changes);
 }
 
-static void the_log_names_what_has_changed(void **state)
+static void the_log_names_what_has_changed(void **)
 {
-    (void)state;
     char text[AMENDMENT_TEXT_BYTES];
     struct allow_record records[] = {record_of(0, ROLE_READ, 5), record_of(1, ROLE_WRITE, 1),
                                      record_of(2, ROLE_READ, 1), record_of(3, ROLE_HOST, 1)};
@@ -65,9 +63,8 @@ static void the_log_names_what_has_changed(void **state)
     allow_unref(after);
 }
 
-static void many_changes_are_counted(void **state)
+static void many_changes_are_counted(void **)
 {
-    (void)state;
     char text[AMENDMENT_TEXT_BYTES];
     struct allow_list *before = readers(0);
     struct allow_list *after = readers(100);

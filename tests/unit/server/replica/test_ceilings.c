@@ -80,9 +80,8 @@ static void stop_cleanly(void)
     test_host_restart(&host);
 }
 
-static int open_without_ceiling(void **state)
+static int open_without_ceiling(void **)
 {
-    (void)state;
     open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
     return 0;
 }
@@ -99,18 +98,16 @@ static int open_with_ceiling(void **state)
     return 0;
 }
 
-static int close_host(void **state)
+static int close_host(void **)
 {
-    (void)state;
     test_host_close(&host);
     return 0;
 }
 
 /* ---------------------------------------------------------------- ceilings */
 
-static void every_promise_is_flushed_until_all_members_know_the_rules(void **state)
+static void every_promise_is_flushed_until_all_members_know_the_rules(void **)
 {
-    (void)state;
     greet_from("s2", 0);
     greet_from("s4", 0);
     for (uint64_t z = 10; z <= 20; z += 10) {
@@ -126,9 +123,8 @@ static void every_promise_is_flushed_until_all_members_know_the_rules(void **sta
     assert_false(is_answered_at_once(claim_of("k", tag_of(30 + STEP_Z))));
 }
 
-static void a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_its_place(void **state)
+static void a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_its_place(void **)
 {
-    (void)state;
     assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
     assert_int_equal(list(&host, 0, "k")->promised.z, 50);
     assert_int_equal(write_one(&host, put_of_tag("k", tag_of(40))), REPLY_OVERTAKEN);
@@ -142,9 +138,8 @@ static void a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_it
     assert_int_equal(write_one(&host, put_of_tag("third", tag_of(10))), REPLY_OVERTAKEN);
 }
 
-static void a_denied_claim_leaves_the_promise_in_memory(void **state)
+static void a_denied_claim_leaves_the_promise_in_memory(void **)
 {
-    (void)state;
     assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
     assert_int_equal(write_one(&host, claim_of("k", tag_of(30))), REPLY_OK);
     assert_true(reply.data.promised.z == 50 && reply.needs_no_flush);
@@ -153,9 +148,8 @@ static void a_denied_claim_leaves_the_promise_in_memory(void **state)
     assert_int_equal(write_one(&host, put_of_tag("k", tag_of(40))), REPLY_OVERTAKEN);
 }
 
-static void a_place_in_memory_is_free_for_its_own_key_and_after_a_write_has_stored_the_promise(void **state)
+static void a_place_in_memory_is_free_for_its_own_key_and_after_a_write_has_stored_the_promise(void **)
 {
-    (void)state;
     assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
     assert_true(is_answered_at_once(claim_of("k", tag_of(60))));
     assert_true(is_answered_at_once(claim_of("k", tag_of(20))));
@@ -170,9 +164,8 @@ static void a_place_in_memory_is_free_for_its_own_key_and_after_a_write_has_stor
     assert_true(is_answered_at_once(claim_of("n", tag_of(50))));
 }
 
-static void only_claims_and_decided_puts_in_the_queue_hold_back_a_claim(void **state)
+static void only_claims_and_decided_puts_in_the_queue_hold_back_a_claim(void **)
 {
-    (void)state;
     struct request confirm = put_of_tag("k", tag_of(1));
     confirm.kind = MESSAGE_CONFIRM;
     const struct request plain = put_to(2, "copy", tag_of(1), 10);
@@ -192,9 +185,8 @@ static void corrupt(const char *key)
     assert_int_equal(store_memory_rot_record(host.store, seat.slot, slice_borrow(key, strlen(key)), 77), AREG_OK);
 }
 
-static void a_corrupt_record_gives_no_promise_and_hinders_no_other_key(void **state)
+static void a_corrupt_record_gives_no_promise_and_hinders_no_other_key(void **)
 {
-    (void)state;
     assert_true(is_answered_at_once(claim_of("first", tag_of(20))));
     corrupt("first");
     assert_false(is_answered_at_once(claim_of("first", tag_of(30))));
@@ -214,9 +206,8 @@ static const struct described *successor(void)
     return &next;
 }
 
-static void a_member_that_is_closed_or_unregistered_or_no_member_promises_nothing(void **state)
+static void a_member_that_is_closed_or_unregistered_or_no_member_promises_nothing(void **)
 {
-    (void)state;
     struct request claim = claim_of("k", tag_of(20));
     claim.config = successor()->config.id;
     assert_false(is_answered_at_once(claim));
@@ -230,9 +221,8 @@ static void a_member_that_is_closed_or_unregistered_or_no_member_promises_nothin
     assert_true(tag_is_zero(answer(claim)));
 }
 
-static void a_retired_configuration_stores_no_promise_and_tells_no_bound(void **state)
+static void a_retired_configuration_stores_no_promise_and_tells_no_bound(void **)
 {
-    (void)state;
     const size_t id_bytes = replica_bounds(host.replica).bytes;
     test_host_restart(&host);
     assert_true(replica_bounds(host.replica).bytes > id_bytes);
@@ -265,9 +255,8 @@ static void the_promise_of_a_configuration_that_is_gone_goes_to_no_other(void **
     }
 }
 
-static void a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot(void **state)
+static void a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot(void **)
 {
-    (void)state;
     const struct request put = put_of_tag("k", tag_of(20));
     const struct request claim = claim_of("k", tag_of(30));
     struct store_txn *old = test_host_begin(&host, STORE_READ);
@@ -280,9 +269,8 @@ static void a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot(vo
     assert_int_equal(reply.data.entries[0].tag.z, 20);
 }
 
-static void a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none(void **state)
+static void a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none(void **)
 {
-    (void)state;
     assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
     stop_cleanly();
     assert_int_equal(list(&host, 0, "k")->promised.z, 50);
@@ -298,9 +286,8 @@ static void a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none(void
     }
 }
 
-static void a_member_adopts_the_bound_of_another(void **state)
+static void a_member_adopts_the_bound_of_another(void **)
 {
-    (void)state;
     struct test_host other;
     test_host_restart(&host);
     open_host(&other, TWO_POOLS_FIRST_TRANSACTIONAL, 2);
@@ -316,9 +303,8 @@ static void a_member_adopts_the_bound_of_another(void **state)
     test_host_close(&other);
 }
 
-static void the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everywhere(void **state)
+static void the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everywhere(void **)
 {
-    (void)state;
     const uint64_t near_z = (UINT64_C(1) << 35) / 10 * 10;
     for (uint64_t i = 1; i <= 100; i++)
         answer(claim_of("wrong", tag_of(i * near_z)));
@@ -328,9 +314,8 @@ static void the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everyw
     assert_int_equal(shown_ceiling_z(), near_z + 3 * STEP_Z);
 }
 
-static void the_ceiling_reaches_exactly_so_far_and_stays_exact_in_json(void **state)
+static void the_ceiling_reaches_exactly_so_far_and_stays_exact_in_json(void **)
 {
-    (void)state;
     const uint64_t leap_z = UINT64_C(1) << 35;
     const uint64_t top_z = UINT64_C(1) << 52;
     const struct {
@@ -352,9 +337,8 @@ static void the_ceiling_reaches_exactly_so_far_and_stays_exact_in_json(void **st
     assert_int_equal(list(&host, 0, "k")->promised.z, top_z);
 }
 
-static void a_host_tells_each_of_its_bounds_and_no_others(void **state)
+static void a_host_tells_each_of_its_bounds_and_no_others(void **)
 {
-    (void)state;
     struct test_host other;
     struct request claim = claim_of("k", tag_of(UINT64_C(1) << 34));
     for (uint32_t shard = 0; shard <= 1; shard++) {
@@ -426,9 +410,8 @@ static void put_over(struct lineage *lineage, struct tag tag, const struct attri
     assert_int_equal(write_one(&host, put), REPLY_OK);
 }
 
-static void without_a_ceiling_only_a_locked_ttl_raises_the_format(void **state)
+static void without_a_ceiling_only_a_locked_ttl_raises_the_format(void **)
 {
-    (void)state;
     struct lineage lineage = {0};
     put_over(&lineage, tag_of(10), &(struct attributes){.ttl_ms = 60000});
     assert_true(stored_format() < STORE_FORMAT_LOCKED_DUE);
@@ -437,9 +420,8 @@ static void without_a_ceiling_only_a_locked_ttl_raises_the_format(void **state)
     assert_int_equal(stored_format(), STORE_FORMAT_LOCKED_DUE);
 }
 
-static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **state)
+static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **)
 {
-    (void)state;
     struct request claim = claim_of("k", tag_of(20));
     claim.claim.needed_bytes = 100;
     store_set_quota(host.store, 1, 0);
@@ -453,9 +435,8 @@ static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **state)
 
 /* ---------------------------------------------------------------- open claims */
 
-static void an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answer(void **state)
+static void an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answer(void **)
 {
-    (void)state;
     const struct tag named = {20, OWN_W};
     assert_true(tag_equal(answer_open("new", named), named));
     assert_int_equal(write_one(&host, put_of_tag("k", (struct tag){53, OTHER_W})), REPLY_OK);
@@ -467,17 +448,15 @@ static void an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answ
     }
 }
 
-static void an_open_claim_passes_a_bound_but_not_the_promise_to_another_write(void **state)
+static void an_open_claim_passes_a_bound_but_not_the_promise_to_another_write(void **)
 {
-    (void)state;
     greet_from("s2", 500);
     assert_true(tag_equal(answer_open("k", (struct tag){20, OTHER_W}), (struct tag){510, OTHER_W}));
     assert_true(tag_equal(answer_open("k", (struct tag){30, OWN_W}), (struct tag){510, OTHER_W}));
 }
 
-static void an_open_claim_gets_any_ballot_that_a_tag_can_have(void **state)
+static void an_open_claim_gets_any_ballot_that_a_tag_can_have(void **)
 {
-    (void)state;
     const uint64_t last_z = TAG_Z_MAX / 10 * 10;
     assert_int_equal(write_one(&host, put_of_tag("k", (struct tag){last_z - 1, OTHER_W})), REPLY_OK);
     assert_int_equal(write_one(&host, put_of_tag("l", (struct tag){last_z, OTHER_W})), REPLY_OK);
@@ -485,9 +464,8 @@ static void an_open_claim_gets_any_ballot_that_a_tag_can_have(void **state)
     assert_true(tag_equal(answer_open("l", (struct tag){20, OWN_W}), (struct tag){last_z, OTHER_W}));
 }
 
-static void an_open_claim_overtakes_no_follow_up_put_of_a_transaction(void **state)
+static void an_open_claim_overtakes_no_follow_up_put_of_a_transaction(void **)
 {
-    (void)state;
     struct lineage lineage;
     const struct tag lock = {50, OTHER_W};
     struct request put = put_of_tag("k", lock);

@@ -12,23 +12,20 @@ enum { DECIDED_SHARD = 0, PLAIN_SHARD = 2 };
 
 static struct test_host host;
 
-static int open_decided(void **state)
+static int open_decided(void **)
 {
-    (void)state;
     open_host(&host, TWO_POOLS_FIRST_DECIDED, 1);
     return 0;
 }
 
-static int open_ec(void **state)
+static int open_ec(void **)
 {
-    (void)state;
     open_host(&host, TWO_POOLS_FIRST_DECIDED_EC, 1);
     return 0;
 }
 
-static int close_decided(void **state)
+static int close_decided(void **)
 {
-    (void)state;
     test_host_close(&host);
     return 0;
 }
@@ -60,9 +57,8 @@ static uint64_t promised_z(void)
     return list(&host, DECIDED_SHARD, "k")->promised.z;
 }
 
-static void claims_and_puts_below_the_promise_change_nothing(void **state)
+static void claims_and_puts_below_the_promise_change_nothing(void **)
 {
-    (void)state;
     assert_int_equal(claim(DECIDED_SHARD, 5, TAG_ABOVE_ALL, 0), REPLY_OK);
     assert_int_equal(claim(DECIDED_SHARD, 4, TAG_ABOVE_ALL, 0), REPLY_OK);
     assert_int_equal(reply.data.promised.z, 5);
@@ -74,9 +70,8 @@ static void claims_and_puts_below_the_promise_change_nothing(void **state)
     assert_int_equal(promised_z(), 9);
 }
 
-static void a_writer_that_has_missed_a_put_gets_no_promise(void **state)
+static void a_writer_that_has_missed_a_put_gets_no_promise(void **)
 {
-    (void)state;
     assert_int_equal(put(DECIDED_SHARD, 5, 5), REPLY_OK);
     assert_int_equal(claim(DECIDED_SHARD, 9, tag_of(4), 0), REPLY_OK);
     assert_int_equal(promised_z(), 5);
@@ -84,9 +79,8 @@ static void a_writer_that_has_missed_a_put_gets_no_promise(void **state)
     assert_int_equal(promised_z(), 9);
 }
 
-static void puts_that_never_complete_do_not_push_out_the_value(void **state)
+static void puts_that_never_complete_do_not_push_out_the_value(void **)
 {
-    (void)state;
     assert_int_equal(put(DECIDED_SHARD, 1, 1), REPLY_OK);
     for (uint64_t z = 2; z < 2 * ENTRY_COUNT_MAX; z++)
         assert_int_equal(put_over(DECIDED_SHARD, z, z, tag_of(2)), REPLY_OK);
@@ -95,9 +89,8 @@ static void puts_that_never_complete_do_not_push_out_the_value(void **state)
     assert_true(tag_equal(data->entries[0].tag, tag_of(1)) && tag_is_zero(data->trimmed));
 }
 
-static void a_full_host_grants_only_claims_that_need_no_room(void **state)
+static void a_full_host_grants_only_claims_that_need_no_room(void **)
 {
-    (void)state;
     store_set_quota(host.store, 1, 0);
     assert_int_equal(claim(DECIDED_SHARD, 5, TAG_ABOVE_ALL, 100), REPLY_FULL);
     assert_int_equal(promised_z(), 0);
@@ -112,9 +105,8 @@ static void a_full_host_grants_only_claims_that_need_no_room(void **state)
     assert_int_equal(test_host_counters(&host).invalid, 0);
 }
 
-static void a_host_offers_direct_puts_soon_after_it_has_room_and_not_before(void **state)
+static void a_host_offers_direct_puts_soon_after_it_has_room_and_not_before(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         const bool has_room = i % 2;
         store_set_quota(host.store, has_room ? 0 : 1, 0);
@@ -126,9 +118,8 @@ static void a_host_offers_direct_puts_soon_after_it_has_room_and_not_before(void
     assert_false(reply.offers_direct);
 }
 
-static void a_direct_put_of_an_empty_value_or_in_a_plain_pool_is_invalid(void **state)
+static void a_direct_put_of_an_empty_value_or_in_a_plain_pool_is_invalid(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct lineage lineage;
         struct request request = put_to(i == 0 ? PLAIN_SHARD : DECIDED_SHARD, "k", tag_of(5), i == 1 ? 0 : 100);
@@ -140,9 +131,8 @@ static void a_direct_put_of_an_empty_value_or_in_a_plain_pool_is_invalid(void **
     }
 }
 
-static void requests_for_the_other_kind_of_pool_are_invalid(void **state)
+static void requests_for_the_other_kind_of_pool_are_invalid(void **)
 {
-    (void)state;
     assert_int_equal(claim(PLAIN_SHARD, 5, TAG_ABOVE_ALL, 0), REPLY_INVALID);
     assert_int_equal(test_host_counters(&host).invalid, 1);
     assert_int_equal(put(PLAIN_SHARD, 5, 5), REPLY_INVALID);
@@ -150,9 +140,8 @@ static void requests_for_the_other_kind_of_pool_are_invalid(void **state)
     assert_int_equal(write_one(&host, request_to(MESSAGE_ADOPT, DECIDED_SHARD, "k")), REPLY_INVALID);
 }
 
-static void a_listing_shows_the_version_of_a_value_that_was_put_again(void **state)
+static void a_listing_shows_the_version_of_a_value_that_was_put_again(void **)
 {
-    (void)state;
     struct listed_key listed;
     struct request request = request_to(MESSAGE_LIST_KEYS, DECIDED_SHARD, "");
     request.list_keys.key_count_max = 10;
@@ -165,9 +154,8 @@ static void a_listing_shows_the_version_of_a_value_that_was_put_again(void **sta
 
 #define DECIDED(test) cmocka_unit_test_setup_teardown(test, open_decided, close_decided)
 
-static void attributes_are_refused_if_unknown_or_outside_a_transactional_pool(void **state)
+static void attributes_are_refused_if_unknown_or_outside_a_transactional_pool(void **)
 {
-    (void)state;
     struct lineage lineage;
     struct request request = put_to(DECIDED_SHARD, "k", tag_of(1), 100);
     lineage_init_child(&lineage, (struct slice){0}, tag_of(1));
@@ -180,9 +168,8 @@ static void attributes_are_refused_if_unknown_or_outside_a_transactional_pool(vo
     assert_int_equal(list(&host, DECIDED_SHARD, "k")->entry_count, 0);
 }
 
-static void a_value_with_a_zero_visible_tag_is_not_listed_as_corrupt(void **state)
+static void a_value_with_a_zero_visible_tag_is_not_listed_as_corrupt(void **)
 {
-    (void)state;
     struct lineage lineage;
     struct listed_key listed;
     open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);

@@ -17,9 +17,8 @@ static void name_machine(struct cluster_settings *settings, const struct host_id
     settings->serial++;
 }
 
-static void the_neighbours_of_a_host_follow_the_names_of_machines_in_the_settings(void **state)
+static void the_neighbours_of_a_host_follow_the_names_of_machines_in_the_settings(void **)
 {
-    (void)state;
     static struct contacts contacts = {.self = {"s1"}};
     struct config config = {.code = code_plain(3, 1),
                             .member_count = 3,

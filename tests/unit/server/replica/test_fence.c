@@ -132,9 +132,8 @@ static bool admits(const struct site *site, enum message_kind kind, const struct
     return fence_admits(site->fence, &request);
 }
 
-static int open_sites(void **state)
+static int open_sites(void **)
 {
-    (void)state;
     now_ns = 1000 * MS;
     for (unsigned i = 0; i < 3; i++) {
         open_host(&sites[i].host, ONE_POOL, i + 1);
@@ -143,9 +142,8 @@ static int open_sites(void **state)
     return 0;
 }
 
-static int close_sites(void **state)
+static int close_sites(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         heartbeat_destroy(sites[i].heartbeat);
         sites[i].heartbeat = NULL;
@@ -156,9 +154,8 @@ static int close_sites(void **state)
 
 /* ---------------------------------------------------------------- judging */
 
-static void a_stopping_host_waits_until_a_member_has_asked_for_its_new_run(void **state)
+static void a_stopping_host_waits_until_a_member_has_asked_for_its_new_run(void **)
 {
-    (void)state;
     const struct contact *member = &s1->heartbeat->contacts.at[0];
     commit(s1, MESSAGE_PUT_DATA);
     greet_as(s1, s2, ROLE_HOST);
@@ -167,9 +164,8 @@ static void a_stopping_host_waits_until_a_member_has_asked_for_its_new_run(void 
     assert_false(fence_awaits(member));
 }
 
-static void a_starting_host_waits_for_all_members_or_later_for_a_quorum(void **state)
+static void a_starting_host_waits_for_all_members_or_later_for_a_quorum(void **)
 {
-    (void)state;
     restart(s1);
     greet(s1, s2);
     assert_false(admits(s1, MESSAGE_GET_DATA, &genesis[0]) || admits(s1, MESSAGE_FINALIZE, &genesis[0]));
@@ -185,9 +181,8 @@ static void a_starting_host_waits_for_all_members_or_later_for_a_quorum(void **s
 }
 
 /* Such a greeting has gone to a host of the map, which has become a fellow member since. */
-static void the_reply_to_a_greeting_without_numbers_is_no_answer(void **state)
+static void the_reply_to_a_greeting_without_numbers_is_no_answer(void **)
 {
-    (void)state;
     struct contact *contact;
     restart(s1);
     pass(s1, FENCE_PATIENCE_NS);
@@ -198,9 +193,8 @@ static void the_reply_to_a_greeting_without_numbers_is_no_answer(void **state)
     assert_true(fence_lacks_quorum(s1->fence));
 }
 
-static void a_configuration_without_a_quorum_stays_closed_beside_the_others(void **state)
+static void a_configuration_without_a_quorum_stays_closed_beside_the_others(void **)
 {
-    (void)state;
     struct described elsewhere;
     describe_next(&elsewhere, &genesis[1].config, "repl:3", (const unsigned[]){1, 4, 5}, 1);
     assert_int_equal(join(&s1->host, &elsewhere), REPLY_OK);
@@ -213,9 +207,8 @@ static void a_configuration_without_a_quorum_stays_closed_beside_the_others(void
     assert_false(admits(s1, MESSAGE_PUT_DATA, &elsewhere));
 }
 
-static void a_decided_change_can_be_finished_without_a_quorum_of_the_old_members(void **state)
+static void a_decided_change_can_be_finished_without_a_quorum_of_the_old_members(void **)
 {
-    (void)state;
     struct described next;
     describe_next(&next, &genesis[0].config, "repl:3", (const unsigned[]){4, 5, 6}, 1);
     assert_int_equal(write_one(&s1->host, request_with(MESSAGE_WRITE_CONFIG, &genesis[0], &next)), REPLY_OK);
@@ -228,9 +221,8 @@ static void a_decided_change_can_be_finished_without_a_quorum_of_the_old_members
     assert_false(admits(s1, MESSAGE_READ_CONFIG, &genesis[1]) || admits(s1, MESSAGE_WRITE_CONFIG, &genesis[1]));
 }
 
-static void a_waiting_host_tells_which_configurations_it_lacks(void **state)
+static void a_waiting_host_tells_which_configurations_it_lacks(void **)
 {
-    (void)state;
     struct described unknown;
     describe_next(&unknown, &genesis[0].config, "repl:3", (const unsigned[]){1, 2, 3}, 1);
     restart(s1);
@@ -240,9 +232,8 @@ static void a_waiting_host_tells_which_configurations_it_lacks(void **state)
     assert_false(admits(s1, MESSAGE_WRITE_CONFIG, &genesis[0]));
 }
 
-static void a_number_that_was_passed_on_fences_a_copy(void **state)
+static void a_number_that_was_passed_on_fences_a_copy(void **)
 {
-    (void)state;
     struct store *copy = copy_of(s1);
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
@@ -253,9 +244,8 @@ static void a_number_that_was_passed_on_fences_a_copy(void **state)
     assert_false(admits(s1, MESSAGE_JOIN, &genesis[0]) || admits(s1, MESSAGE_ALLOW, &genesis[0]));
 }
 
-static void only_hosts_are_believed(void **state)
+static void only_hosts_are_believed(void **)
 {
-    (void)state;
     struct store *copy = copy_of(s1);
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
@@ -278,9 +268,8 @@ static void go_back_unnoticed(void)
     assert_int_equal(fence_state(s1->fence), FENCE_NONE);
 }
 
-static void a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run(void **state)
+static void a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run(void **)
 {
-    (void)state;
     go_back_unnoticed();
     commit(s1, MESSAGE_PUT_DATA);
     commit(s1, MESSAGE_PUT_DATA);
@@ -300,9 +289,8 @@ static void hear_of_a_new_run(void)
     greet_as(s2, s1, ROLE_HOST);
 }
 
-static void a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third(void **state)
+static void a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third(void **)
 {
-    (void)state;
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
     struct store *copy = copy_of(s1);
@@ -319,18 +307,16 @@ static void a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third(voi
     assert_int_equal(fence_state(s1->fence), FENCE_WENT_BACK);
 }
 
-static void one_reply_is_enough_to_learn_a_third_run(void **state)
+static void one_reply_is_enough_to_learn_a_third_run(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         hear_of_a_new_run();
     greet_as(s1, s2, ROLE_HOST);
     assert_false(fence_awaits(&s1->heartbeat->contacts.at[0]));
 }
 
-static void a_host_asks_for_a_new_run_once_until_it_gets_a_reply(void **state)
+static void a_host_asks_for_a_new_run_once_until_it_gets_a_reply(void **)
 {
-    (void)state;
     struct contact *contact;
     restart(s1);
     commit(s1, MESSAGE_PUT_DATA);
@@ -344,9 +330,8 @@ static void a_host_asks_for_a_new_run_once_until_it_gets_a_reply(void **state)
     assert_true(contact->is_due); /* That reply may be older than the second greeting. */
 }
 
-static void a_fenced_host_does_not_ask_for_a_third_run(void **state)
+static void a_fenced_host_does_not_ask_for_a_third_run(void **)
 {
-    (void)state;
     hear_of_a_new_run();
     hear_of_a_new_run();
     commit(s2, 0);
@@ -363,9 +348,8 @@ static void a_fenced_host_does_not_ask_for_a_third_run(void **state)
     assert_false(s2->heartbeat->contacts.at[0].is_due);
 }
 
-static void a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits(void **state)
+static void a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits(void **)
 {
-    (void)state;
     const uint64_t run = ++last_run;
     start_as(s1, run, true);
     commit(s1, MESSAGE_PUT_DATA);
@@ -380,9 +364,8 @@ static void a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commit
     assert_int_equal(fence_state(s1->fence), FENCE_WENT_BACK);
 }
 
-static void a_number_from_before_many_restarts_is_still_its_own(void **state)
+static void a_number_from_before_many_restarts_is_still_its_own(void **)
 {
-    (void)state;
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
     for (unsigned i = 0; i < 2 * PAST_RUN_COUNT_MAX; i++) {
@@ -393,9 +376,8 @@ static void a_number_from_before_many_restarts_is_still_its_own(void **state)
     assert_int_equal(fence_state(s1->fence), FENCE_NONE);
 }
 
-static void an_accepted_directory_is_fenced_by_no_number_from_before(void **state)
+static void an_accepted_directory_is_fenced_by_no_number_from_before(void **)
 {
-    (void)state;
     bool was_fenced;
     struct store *copy = copy_of(s1);
     commit(s1, MESSAGE_PUT_DATA);
@@ -419,9 +401,8 @@ static void an_accepted_directory_is_fenced_by_no_number_from_before(void **stat
 
 /* ---------------------------------------------------------------- commits */
 
-static void an_accepted_copy_at_another_address_does_not_fence_its_original(void **state)
+static void an_accepted_copy_at_another_address_does_not_fence_its_original(void **)
 {
-    (void)state;
     bool was_fenced;
     struct contact *contact;
     commit(s1, MESSAGE_PUT_DATA);
@@ -440,9 +421,8 @@ static void an_accepted_copy_at_another_address_does_not_fence_its_original(void
     store_close(trial.host.store);
 }
 
-static void hosts_that_store_numbers_come_to_rest(void **state)
+static void hosts_that_store_numbers_come_to_rest(void **)
 {
-    (void)state;
     commit(s1, MESSAGE_PUT_DATA);
     greet(s1, s2);
     assert_false(fence_take_commit(s2->fence, now_ns + FENCE_STORE_NS - 1));
@@ -469,9 +449,8 @@ static enum reply_status vote(struct site *site, uint64_t round, bool commits)
     return granted.status;
 }
 
-static void a_vote_is_answered_when_another_member_has_stored_its_number(void **state)
+static void a_vote_is_answered_when_another_member_has_stored_its_number(void **)
 {
-    (void)state;
     assert_int_equal(vote(s1, 1, false), REPLY_BUSY);
     commit(s1, MESSAGE_PUT_DATA); /* It gets the number that the vote would have had. */
     greet(s1, s2);
@@ -502,9 +481,8 @@ static unsigned witnesses(void)
     return bits;
 }
 
-static void one_witness_is_enough_unless_it_fails_to_store_the_number(void **state)
+static void one_witness_is_enough_unless_it_fails_to_store_the_number(void **)
 {
-    (void)state;
     commit(s1, MESSAGE_PUT_DATA);
     for (unsigned i = 0; i < 2; i++) {
         commit(s2, 0);
@@ -524,9 +502,8 @@ static void one_witness_is_enough_unless_it_fails_to_store_the_number(void **sta
     assert_int_equal(witnesses(), 0);
 }
 
-static void a_host_on_the_same_machine_is_a_witness_only_if_no_other_can_be(void **state)
+static void a_host_on_the_same_machine_is_a_witness_only_if_no_other_can_be(void **)
 {
-    (void)state;
     char why[CLUSTER_WHY_BYTES];
     strcpy(cluster.hosts[1].address, "tcp://10.0.0.1:2");
     assert_int_equal(cluster_settle(&cluster, why), AREG_OK);

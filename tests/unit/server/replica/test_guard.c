@@ -14,9 +14,8 @@ static struct slice text(const char *string)
     return slice_borrow(string, strlen(string));
 }
 
-static void every_role_may_send_exactly_its_kinds(void **state)
+static void every_role_may_send_exactly_its_kinds(void **)
 {
-    (void)state;
     /* By the first letter: open, read, write, admin, host. Other kinds are denied to all. */
     static const char *const allowed[256] = {
         [MESSAGE_HELLO] = "orwah",
@@ -61,9 +60,8 @@ static void every_role_may_send_exactly_its_kinds(void **state)
     }
 }
 
-static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
+static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **)
 {
-    (void)state;
     const struct grant grant = {.role = ROLE_WRITE, .prefix_count = 2, .prefixes = {"app/", "b", "unused"}};
     static const struct {
         const char *key;
@@ -88,9 +86,8 @@ static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
     }
 }
 
-static void only_a_key_that_may_write_pauses_writers(void **state)
+static void only_a_key_that_may_write_pauses_writers(void **)
 {
-    (void)state;
     const struct request pause = {MESSAGE_WATCH, .hold = {1, .time_ms = 1}, .watch.shard_count = 1};
     assert_int_equal(guard_judge(&(struct grant){.role = ROLE_READ}, NULL, &pause), DENIAL_ROLE);
     assert_int_equal(guard_judge(&(struct grant){.role = ROLE_WRITE}, NULL, &pause), DENIAL_NONE);
@@ -100,9 +97,8 @@ static void only_a_key_that_may_write_pauses_writers(void **state)
     assert_int_equal(guard_judge(&(struct grant){.role = ROLE_READ}, NULL, &read), DENIAL_NONE);
 }
 
-static void prefixes_do_not_limit_requests_without_a_key(void **state)
+static void prefixes_do_not_limit_requests_without_a_key(void **)
 {
-    (void)state;
     const struct grant grant = {.role = ROLE_READ, .prefix_count = 1, .prefixes = {"app/"}};
     static const enum message_kind kinds[] = {MESSAGE_HELLO, MESSAGE_STATUS, MESSAGE_READ_CONFIG, MESSAGE_HINT,
                                               MESSAGE_SETTLE};
@@ -117,9 +113,8 @@ static enum denial judge_put(const struct grant *grant, const struct map *map, u
     return guard_judge(grant, map, &(struct request){.kind = MESSAGE_PUT_DATA, .shard = shard, .key = text(key)});
 }
 
-static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
+static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **)
 {
-    (void)state;
     static struct map map = {
         .next_pool_number = 3,
         .pool_count = 3,
@@ -156,9 +151,8 @@ static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
         assert_int_equal((uint8_t)grant.prefixes[i][0], 255);
 }
 
-static void a_watch_cannot_reach_into_a_neighbouring_pool(void **state)
+static void a_watch_cannot_reach_into_a_neighbouring_pool(void **)
 {
-    (void)state;
     static const struct map map = {
         .next_pool_number = 1,
         .pool_count = 2,

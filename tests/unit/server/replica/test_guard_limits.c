@@ -9,10 +9,7 @@
 
 #include <cmocka.h>
 
-#define KEY(literal)                                                                                                   \
-    {                                                                                                                  \
-        .at = (const uint8_t *)(literal), .bytes = sizeof(literal) - 1                                                 \
-    }
+#define KEY(literal) {.at = (const uint8_t *)(literal), .bytes = sizeof(literal) - 1}
 
 /* The first shards of the pools; each has two. The pool GONE was deleted, and LATER is not in the map yet. */
 enum {
@@ -150,9 +147,8 @@ static void expect_only_prefix(const struct grant_limits *limits, uint32_t shard
     expect(limits, shard, slice_borrow(key, end + 1), OUTSIDE);
 }
 
-static void each_byte_of_each_prefix_counts(void **state)
+static void each_byte_of_each_prefix_counts(void **)
 {
-    (void)state;
     char longest[GRANT_PREFIX_BYTES_MAX + 1] = "L";
     memset(longest + 1, 'o', GRANT_PREFIX_BYTES_MAX - 1);
     struct grant_limits limits = {.prefix_count = GRANT_PREFIX_COUNT_MAX,
@@ -169,9 +165,8 @@ static void each_byte_of_each_prefix_counts(void **state)
     }
 }
 
-static void in_an_object_pool_the_prefix_applies_to_the_name_of_the_object(void **state)
+static void in_an_object_pool_the_prefix_applies_to_the_name_of_the_object(void **)
 {
-    (void)state;
     static const struct slice inside[] = {KEY("napp/"), KEY("papp/a\0iddd"), KEY("uapp/a\0id"), KEY("npub")};
     static const struct slice outside[] = {KEY(""),        KEY("n"),         KEY("p"),         KEY("app/a"),
                                            KEY("napp"),    KEY("papp\0/id"), KEY("pub"),       KEY("pub/x\0id"),
@@ -185,9 +180,8 @@ static void in_an_object_pool_the_prefix_applies_to_the_name_of_the_object(void 
     }
 }
 
-static void the_marks_of_a_stored_grant_are_no_prefixes(void **state)
+static void the_marks_of_a_stored_grant_are_no_prefixes(void **)
 {
-    (void)state;
     const struct grant_limits limits = {1, 1, {"web"}, .prefixes = {"app/"}};
     const struct grant grant = grant_of(ROLE_READ, &limits);
     for (unsigned i = 0; i < grant.prefix_count; i++)
@@ -197,9 +191,8 @@ static void the_marks_of_a_stored_grant_are_no_prefixes(void **state)
 
 /* ---------------------------------------------------------------- pools */
 
-static void a_key_with_pools_reaches_each_of_their_shards_and_no_neighbour(void **state)
+static void a_key_with_pools_reaches_each_of_their_shards_and_no_neighbour(void **)
 {
-    (void)state;
     for (unsigned own = 0; own < 2 * MAP.pool_count; own++) {
         const struct pool *const pool = &MAP.pools[own / 2].pool;
         const struct grant_limits limits = {
@@ -212,9 +205,8 @@ static void a_key_with_pools_reaches_each_of_their_shards_and_no_neighbour(void 
     }
 }
 
-static void a_key_with_only_prefixes_reaches_only_the_pools_of_the_cluster_file(void **state)
+static void a_key_with_only_prefixes_reaches_only_the_pools_of_the_cluster_file(void **)
 {
-    (void)state;
     const struct grant_limits limits = {.prefix_count = 1, .prefixes = {"app/"}};
     static const uint32_t others[] = {WEB, WEB + 1, FILES, GONE, DYING, LATER, UINT32_MAX};
     for (unsigned has_map = 0; has_map < 2; has_map++) {
@@ -232,9 +224,8 @@ static void a_key_with_only_prefixes_reaches_only_the_pools_of_the_cluster_file(
     }
 }
 
-static void a_host_that_cannot_know_the_pool_lets_nothing_pass_and_denies_nothing_for_good(void **state)
+static void a_host_that_cannot_know_the_pool_lets_nothing_pass_and_denies_nothing_for_good(void **)
 {
-    (void)state;
     const struct grant_limits limits = {1, 1, {"left"}, .prefixes = {"app/"}};
     expect_with(NULL, &limits, LEFT, ANY_KEY, TOO_EARLY);
     expect_with(NULL, &limits, WEB, ANY_KEY, TOO_EARLY);
@@ -244,18 +235,16 @@ static void a_host_that_cannot_know_the_pool_lets_nothing_pass_and_denies_nothin
     assert_false(guard_awaits_map(&grant, NULL, &(struct request){.kind = MESSAGE_HINT, .shard = LATER}));
 }
 
-static void only_a_pool_that_is_wholly_gone_is_left_to_the_replica(void **state)
+static void only_a_pool_that_is_wholly_gone_is_left_to_the_replica(void **)
 {
-    (void)state;
     const struct grant_limits limits = {1, 1, {"web"}, .prefixes = {"app/"}};
     expect(&limits, GONE, ANY_KEY, INSIDE);
     expect(&limits, GONE, (struct slice)KEY("other"), OUTSIDE);
     expect(&limits, DYING, ANY_KEY, OUTSIDE);
 }
 
-static void every_key_reads_the_map_and_only_admins_and_hosts_write_its_shard(void **state)
+static void every_key_reads_the_map_and_only_admins_and_hosts_write_its_shard(void **)
 {
-    (void)state;
     static const struct grant_limits limits[] = {
         {0}, {0, 1, .prefixes = {"app/"}}, {0, 1, .prefixes = {MAP_KEY}}, {1, .pools = {"web"}}};
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
@@ -271,9 +260,8 @@ static void every_key_reads_the_map_and_only_admins_and_hosts_write_its_shard(vo
                          role == ROLE_READ || role == ROLE_WRITE ? DENIAL_ROLE : DENIAL_NONE);
 }
 
-static void a_watch_is_allowed_only_if_all_its_shards_are(void **state)
+static void a_watch_is_allowed_only_if_all_its_shards_are(void **)
 {
-    (void)state;
     static const char *const names[] = {"left", "middle", "right"};
     for (unsigned pools = 1; pools < 8; pools++) {
         struct grant_limits limits = {0};
@@ -295,9 +283,8 @@ static void a_watch_is_allowed_only_if_all_its_shards_are(void **state)
 
 /* ---------------------------------------------------------------- other kinds */
 
-static void limits_neither_add_a_kind_to_a_role_nor_take_one_without_registers_away(void **state)
+static void limits_neither_add_a_kind_to_a_role_nor_take_one_without_registers_away(void **)
 {
-    (void)state;
     static const uint32_t shards[] = {LEFT, WEB, FILES, GONE, LATER};
     for (unsigned i = 0; i < 2 * (MESSAGE_KIND_MAX + 1); i++) {
         const struct grant plain = {.role = i % 2 ? ROLE_WRITE : ROLE_READ};

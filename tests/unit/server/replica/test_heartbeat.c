@@ -43,9 +43,8 @@ static void start(unsigned number)
     follow_store();
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     heartbeat_destroy(heartbeat);
     heartbeat = NULL;
     allow_unref(own_list);
@@ -93,9 +92,8 @@ static bool takes_hint(const struct described *final)
     return heartbeat_receive(heartbeat, host.now_ns, contact_of("s2"), &reply, &note);
 }
 
-static void a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once(void **state)
+static void a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once(void **)
 {
-    (void)state;
     start(1);
     struct contact *s2 = contact_of("s2");
     assert_null(contact_of("s4"));
@@ -108,9 +106,8 @@ static void a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once(vo
     assert_false(beat.requests[0].hello.wants_cluster);
 }
 
-static void a_silent_connection_is_made_anew_and_the_return_of_its_host_is_counted(void **state)
+static void a_silent_connection_is_made_anew_and_the_return_of_its_host_is_counted(void **)
 {
-    (void)state;
     start(1);
     struct contact *s2 = contact_of("s2");
     answer_hello(s2, "");
@@ -136,9 +133,8 @@ static unsigned count_round(const struct contact *silent)
     return count;
 }
 
-static void a_round_greets_some_in_turn_and_those_that_are_silent_or_lack_the_number(void **state)
+static void a_round_greets_some_in_turn_and_those_that_are_silent_or_lack_the_number(void **)
 {
-    (void)state;
     enum { MORE_COUNT = 100 };
     start(1);
     for (unsigned i = 0; i < MORE_COUNT; i++) {
@@ -168,9 +164,8 @@ static void a_round_greets_some_in_turn_and_those_that_are_silent_or_lack_the_nu
     }
 }
 
-static void a_host_is_outvoted_while_most_connections_show_another_map(void **state)
+static void a_host_is_outvoted_while_most_connections_show_another_map(void **)
 {
-    (void)state;
     start(1);
     answer_hello(contact_of("s2"), "another map");
     assert_true(heartbeat_has_other_cluster(heartbeat, contact_of("s2")));
@@ -181,9 +176,8 @@ static void a_host_is_outvoted_while_most_connections_show_another_map(void **st
     assert_false(heartbeat_is_outvoted(heartbeat));
 }
 
-static void a_host_that_joins_finds_the_members_of_the_configuration_before(void **state)
+static void a_host_that_joins_finds_the_members_of_the_configuration_before(void **)
 {
-    (void)state;
     static struct described next;
     start(4);
     assert_null(contact_of("s1"));
@@ -202,9 +196,8 @@ static void a_host_that_joins_finds_the_members_of_the_configuration_before(void
     assert_int_equal(beat.request_count, 1);
 }
 
-static void only_a_later_configuration_of_an_own_shard_is_news(void **state)
+static void only_a_later_configuration_of_an_own_shard_is_news(void **)
 {
-    (void)state;
     static struct described next;
     start(1);
     describe_next(&next, &genesis[0].config, "rs:3,1", OTHERS, 0);
@@ -214,9 +207,8 @@ static void only_a_later_configuration_of_an_own_shard_is_news(void **state)
     assert_false(takes_hint(&genesis[0]));
 }
 
-static void a_hint_without_a_key_counts_only_if_the_cluster_is_confirmed_as_open(void **state)
+static void a_hint_without_a_key_counts_only_if_the_cluster_is_confirmed_as_open(void **)
 {
-    (void)state;
     static struct described next;
     assert_int_equal(allow_create(&own_list, NULL, 0, (struct allow_closing){0}), AREG_OK);
     start(1);

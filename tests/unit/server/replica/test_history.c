@@ -23,17 +23,15 @@ static void make_chain(const char *code, const unsigned *hosts)
         describe_next(&chain[i], &chain[i - 1].config, code, hosts, i);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     open_host(&host, ONE_POOL, 1);
     make_chain("rs:3,1", HOSTS);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     test_host_close(&host);
     return 0;
 }
@@ -75,9 +73,8 @@ static struct request offer_of(unsigned newest, unsigned oldest)
     return request;
 }
 
-static void finalized_configurations_outlive_their_deletion_and_restarts(void **state)
+static void finalized_configurations_outlive_their_deletion_and_restarts(void **)
 {
-    (void)state;
     for (unsigned i = 1; i <= 3; i++) {
         assert_int_equal(join(&host, &chain[i]), REPLY_OK);
         assert_int_equal(finalize(&host, &chain[i]), REPLY_OK);
@@ -90,9 +87,8 @@ static void finalized_configurations_outlive_their_deletion_and_restarts(void **
     expect_none(UINT32_MAX);
 }
 
-static void a_configuration_that_is_only_proposed_or_pending_is_not_kept(void **state)
+static void a_configuration_that_is_only_proposed_or_pending_is_not_kept(void **)
 {
-    (void)state;
     struct request accept = request_with(MESSAGE_ACCEPT, &chain[0], &chain[1]);
     accept.accept.ballot = (struct ballot){1, 1};
     assert_int_equal(join(&host, &chain[1]), REPLY_OK);
@@ -104,18 +100,16 @@ static void a_configuration_that_is_only_proposed_or_pending_is_not_kept(void **
     expect_none(0);
 }
 
-static void only_the_latest_are_kept_and_older_ones_never_replace_them(void **state)
+static void only_the_latest_are_kept_and_older_ones_never_replace_them(void **)
 {
-    (void)state;
     for (unsigned i = 1; i <= CHAIN_COUNT; i++)
         assert_int_equal(finalize(&host, &chain[i]), REPLY_OK);
     assert_int_equal(write_one(&host, offer_of(20, 1)), REPLY_OK);
     expect_kept(CHAIN_COUNT, CHAIN_COUNT + 1 - HISTORY_COUNT_MAX);
 }
 
-static void a_host_that_is_no_member_yet_takes_the_history(void **state)
+static void a_host_that_is_no_member_yet_takes_the_history(void **)
 {
-    (void)state;
     test_host_close(&host);
     open_host(&host, ONE_POOL, 4);
     assert_int_equal(write_one(&host, offer_of(5, 1)), REPLY_OK);
@@ -124,9 +118,8 @@ static void a_host_that_is_no_member_yet_takes_the_history(void **state)
     expect_kept(6, 1);
 }
 
-static void a_page_that_is_no_chain_from_the_named_configuration_is_refused(void **state)
+static void a_page_that_is_no_chain_from_the_named_configuration_is_refused(void **)
 {
-    (void)state;
     struct request request = offer_of(3, 1);
     request.config = chain[4].config.id;
     assert_int_equal(write_one(&host, request), REPLY_INVALID);
@@ -147,9 +140,8 @@ static void a_page_that_is_no_chain_from_the_named_configuration_is_refused(void
     expect_none(1);
 }
 
-static void a_full_host_finalizes_and_catches_up_later(void **state)
+static void a_full_host_finalizes_and_catches_up_later(void **)
 {
-    (void)state;
     store_set_quota(host.store, 1, 0);
     assert_int_equal(finalize(&host, &chain[1]), REPLY_OK);
     assert_int_equal(write_one(&host, offer_of(1, 1)), REPLY_FULL);
@@ -159,9 +151,8 @@ static void a_full_host_finalizes_and_catches_up_later(void **state)
     expect_kept(2, 1);
 }
 
-static void a_malformed_entry_is_missing_until_it_is_handed_over_again(void **state)
+static void a_malformed_entry_is_missing_until_it_is_handed_over_again(void **)
 {
-    (void)state;
     struct store_txn *txn;
     assert_int_equal(write_one(&host, offer_of(3, 1)), REPLY_OK);
     CHECK(store_begin(host.store, STORE_WRITE, &txn) == AREG_OK);
@@ -172,9 +163,8 @@ static void a_malformed_entry_is_missing_until_it_is_handed_over_again(void **st
     expect_kept(3, 1);
 }
 
-static void large_descriptors_are_read_in_pages_that_each_list_all(void **state)
+static void large_descriptors_are_read_in_pages_that_each_list_all(void **)
 {
-    (void)state;
     unsigned hosts[MEMBER_COUNT_MAX];
     for (unsigned i = 0; i < MEMBER_COUNT_MAX; i++)
         hosts[i] = i + 1;

@@ -43,9 +43,8 @@ static struct request waiting_read(void)
     return request;
 }
 
-static void a_read_is_kept_only_if_it_asks_for_that_and_the_newest_entry_is_an_intent(void **state)
+static void a_read_is_kept_only_if_it_asks_for_that_and_the_newest_entry_is_an_intent(void **)
 {
-    (void)state;
     open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
     assert_false(keeps(waiting_read()));
     put(10, 1000);
@@ -56,9 +55,8 @@ static void a_read_is_kept_only_if_it_asks_for_that_and_the_newest_entry_is_an_i
     test_host_close(&host);
 }
 
-static void a_closed_configuration_keeps_no_read(void **state)
+static void a_closed_configuration_keeps_no_read(void **)
 {
-    (void)state;
     struct described next;
     open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
     put(10, 1000);
@@ -68,9 +66,8 @@ static void a_closed_configuration_keeps_no_read(void **state)
     test_host_close(&host);
 }
 
-static void a_read_that_will_fail_is_not_kept(void **state)
+static void a_read_that_will_fail_is_not_kept(void **)
 {
-    (void)state;
     open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
     put(10, 1000);
     struct request unknown = waiting_read();

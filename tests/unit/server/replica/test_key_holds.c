@@ -56,9 +56,8 @@ static bool puts_value(struct host *host, uint64_t id)
     return admits(host, (struct request){.kind = MESSAGE_PUT_DATA, .put_data.entry.tag = {10, 100 + id}});
 }
 
-static void a_hold_denies_only_other_claims_of_its_key_until_its_put(void **state)
+static void a_hold_denies_only_other_claims_of_its_key_until_its_put(void **)
 {
-    (void)state;
     struct host host = {.key = "a"};
     assert_true(reads(&host, hold_of(OLD)));
     assert_true(reads(&host, (struct key_hold){0}) && puts_value(&host, RIVAL) && claims(&host, OLD));
@@ -71,9 +70,8 @@ static void a_hold_denies_only_other_claims_of_its_key_until_its_put(void **stat
     key_holds_fini(&host.holds);
 }
 
-static void a_claim_of_an_old_client_passes_when_it_is_repeated(void **state)
+static void a_claim_of_an_old_client_passes_when_it_is_repeated(void **)
 {
-    (void)state;
     struct host host = {.key = "a"};
     struct request claim = {.kind = MESSAGE_CLAIM, .claim.ballot = {10, 1}};
     assert_true(reads(&host, hold_of(OLD)));
@@ -86,9 +84,8 @@ static void a_claim_of_an_old_client_passes_when_it_is_repeated(void **state)
     key_holds_fini(&host.holds);
 }
 
-static void a_hold_ends_with_its_time_or_its_own_release(void **state)
+static void a_hold_ends_with_its_time_or_its_own_release(void **)
 {
-    (void)state;
     struct host host = {.key = "a"};
     assert_true(reads(&host, hold_of(OLD)) && reads(&host, (struct key_hold){.id = YOUNG}));
     assert_false(claims(&host, RIVAL));
@@ -99,9 +96,8 @@ static void a_hold_ends_with_its_time_or_its_own_release(void **state)
     key_holds_fini(&host.holds);
 }
 
-static void the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds(void **state)
+static void the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds(void **)
 {
-    (void)state;
     struct host host = {.key = "a"};
     struct key_hold wide = hold_of(OLD);
     wide.has_others = true;
@@ -114,9 +110,8 @@ static void the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_ho
     key_holds_fini(&host.holds);
 }
 
-static void a_reader_that_asks_without_end_leaves_writers_half_of_the_time(void **state)
+static void a_reader_that_asks_without_end_leaves_writers_half_of_the_time(void **)
 {
-    (void)state;
     enum { RUN_MS = 60000 };
     struct host host = {.key = "a"};
     unsigned denied_ms = 0;
@@ -131,9 +126,8 @@ static void a_reader_that_asks_without_end_leaves_writers_half_of_the_time(void 
     key_holds_fini(&host.holds);
 }
 
-static void reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full(void **state)
+static void reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 10000 };
     struct host host = {.key = "a", .shard = MAP_SHARD};
     assert_true(reads(&host, hold_of(OLD)) && claims(&host, RIVAL));
@@ -161,9 +155,8 @@ static unsigned use_keys(struct host *host, uint32_t pool_first, unsigned key_co
     return held_count;
 }
 
-static void the_holds_of_one_pool_leave_each_other_pool_its_share(void **state)
+static void the_holds_of_one_pool_leave_each_other_pool_its_share(void **)
 {
-    (void)state;
     enum { FEW = 128, MANY = 20000, PLACE_COUNT = 4096 };
     struct host host = {0};
     assert_int_equal(use_keys(&host, NO_POOL, FEW, true), 0);
@@ -190,9 +183,8 @@ static void pauses(struct host *host, uint64_t id, uint32_t time_ms)
     assert_true(admits(host, (struct request){MESSAGE_WATCH, .hold = {id, .time_ms = time_ms}, .watch = watch}));
 }
 
-static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_release(void **state)
+static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_release(void **)
 {
-    (void)state;
     struct host host = {.key = "ab"};
     pauses(&host, OLD, PAUSE_MS_MAX);
     assert_false(claims(&host, RIVAL));
@@ -218,9 +210,8 @@ static void a_pause_denies_only_the_claims_of_its_shards_and_prefix_until_its_re
     key_holds_fini(&host.holds);
 }
 
-static void each_pool_has_its_own_pause(void **state)
+static void each_pool_has_its_own_pause(void **)
 {
-    (void)state;
     struct host host = {.key = "a", .shard = SECOND_POOL};
     pauses(&host, OLD, PAUSE_MS_MAX);
     host.now_ms += PAUSE_MS_MAX - 1;
@@ -240,9 +231,8 @@ static void each_pool_has_its_own_pause(void **state)
     key_holds_fini(&host.holds);
 }
 
-static void a_key_without_holds_delays_nobody_and_only_its_claims_wait(void **state)
+static void a_key_without_holds_delays_nobody_and_only_its_claims_wait(void **)
 {
-    (void)state;
     struct host host = {.key = "a", .has_no_holds = true};
     pauses(&host, OLD, PAUSE_MS_MAX);
     assert_true(reads(&host, hold_of(OLD)) && claims(&host, RIVAL));
@@ -254,9 +244,8 @@ static void a_key_without_holds_delays_nobody_and_only_its_claims_wait(void **st
     key_holds_fini(&host.holds);
 }
 
-static void no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time(void **state)
+static void no_exporter_pauses_writers_for_longer_than_the_limit_or_half_of_the_time(void **)
 {
-    (void)state;
     enum { TOTAL_MS = 20 * PAUSE_MS_MAX };
     struct host host = {.key = "a"};
     unsigned denied_ms = 0;

@@ -69,18 +69,16 @@ static void create(struct described *config, uint32_t shard)
     assert_int_equal(finalize(&host, config), REPLY_OK);
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     open_host(&host, ONE_POOL, 1);
     create(&first, POOL_SHARD_SPAN);
     assert_int_equal(write_one(&host, put_of(&first, "k", 1)), REPLY_OK);
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     test_host_close(&host);
     return 0;
 }
@@ -120,9 +118,8 @@ static void expect_snapshot(unsigned joined_count, unsigned final_count)
 
 /* ---------------------------------------------------------------- the copy */
 
-static void a_host_keeps_the_latest_committed_map_of_its_cluster(void **state)
+static void a_host_keeps_the_latest_committed_map_of_its_cluster(void **)
 {
-    (void)state;
     assert_int_equal(write_map(sealed(draft(READY), 9), false), REPLY_OK);
     assert_int_equal(copy_serial(), 0);
     store_map(3, READY);
@@ -146,9 +143,8 @@ static void a_host_keeps_the_latest_committed_map_of_its_cluster(void **state)
     map_unref(map);
 }
 
-static void a_full_host_stores_the_map_and_its_register(void **state)
+static void a_full_host_stores_the_map_and_its_register(void **)
 {
-    (void)state;
     static struct described own;
     store_set_quota(host.store, 1, 0);
     create(&own, MAP_SHARD);
@@ -161,18 +157,16 @@ static void a_full_host_stores_the_map_and_its_register(void **state)
 
 /* ---------------------------------------------------------------- dropped pools */
 
-static void a_map_from_before_a_pool_leaves_it_alone(void **state)
+static void a_map_from_before_a_pool_leaves_it_alone(void **)
 {
-    (void)state;
     store_map(1, NOT_YET);
     test_host_pass(&host, 60 * SECOND);
     assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &first)), REPLY_OK);
     assert_int_equal(reply.tag.newest.z, 1);
 }
 
-static void a_dropped_pool_is_refused_at_once_and_nothing_of_it_stays(void **state)
+static void a_dropped_pool_is_refused_at_once_and_nothing_of_it_stays(void **)
 {
-    (void)state;
     static struct described second;
     describe_next(&second, &first.config, "rs:3,1", HOSTS, 0);
     expect_snapshot(3, 3);
@@ -205,9 +199,8 @@ static void a_dropped_pool_is_refused_at_once_and_nothing_of_it_stays(void **sta
     }
 }
 
-static void a_dropped_configuration_is_never_served_again(void **state)
+static void a_dropped_configuration_is_never_served_again(void **)
 {
-    (void)state;
     store_map(5, DELETING);
     test_host_pass(&host, SECOND);
     store_map(6, READY);
@@ -235,23 +228,20 @@ static void expect_kept_after(struct map *map)
     expect_snapshot(3, 3);
 }
 
-static void a_restored_host_keeps_a_pool_that_a_later_map_deletes(void **state)
+static void a_restored_host_keeps_a_pool_that_a_later_map_deletes(void **)
 {
-    (void)state;
     store_map(3, READY);
     accept_data();
     expect_kept_after(draft(DELETING));
 }
 
-static void data_is_kept_if_a_map_only_lacks_its_pool(void **state)
+static void data_is_kept_if_a_map_only_lacks_its_pool(void **)
 {
-    (void)state;
     expect_kept_after(draft(GONE));
 }
 
-static void data_is_kept_if_a_map_deletes_another_pool_under_its_number(void **state)
+static void data_is_kept_if_a_map_deletes_another_pool_under_its_number(void **)
 {
-    (void)state;
     struct map *other = draft(DELETING);
     other->pools[1].pool.name[0] = 'x';
     store_map(3, READY);
@@ -275,9 +265,8 @@ static uint64_t count_registers_later(void)
     return test_host_stats(&host).register_count;
 }
 
-static void data_that_a_missed_change_has_retired_goes_with_its_pool(void **state)
+static void data_that_a_missed_change_has_retired_goes_with_its_pool(void **)
 {
-    (void)state;
     miss_a_change();
     assert_int_equal(count_registers_later(), 1);
     store_map(5, DELETING);
@@ -285,9 +274,8 @@ static void data_that_a_missed_change_has_retired_goes_with_its_pool(void **stat
     assert_int_equal(count_values("earlier."), 0);
 }
 
-static void only_the_latest_configuration_releases_such_data(void **state)
+static void only_the_latest_configuration_releases_such_data(void **)
 {
-    (void)state;
     static struct described latest;
     const struct described *later = miss_a_change();
     describe_next(&latest, &later->config, "rs:3,1", OTHERS, 0);
@@ -299,17 +287,15 @@ static void only_the_latest_configuration_releases_such_data(void **state)
     assert_int_equal(count_registers_later(), 0);
 }
 
-static void an_accepted_copy_releases_nothing(void **state)
+static void an_accepted_copy_releases_nothing(void **)
 {
-    (void)state;
     accept_data();
     write_one(&host, request_of(MESSAGE_RELEASE, miss_a_change()));
     assert_int_equal(count_registers_later(), 1);
 }
 
-static void an_empty_pool_that_was_given_up_goes(void **state)
+static void an_empty_pool_that_was_given_up_goes(void **)
 {
-    (void)state;
     static struct described abandoned;
     struct map *map = draft(READY);
     create(&abandoned, 2 * POOL_SHARD_SPAN);
@@ -336,9 +322,8 @@ static enum message_kind after_hello(struct greeter *greeter, struct contact *co
     return map_sync_ask(greeter->map, contact, &(struct request){0}, &request) ? request.kind : 0;
 }
 
-static void a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_behind(void **state)
+static void a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_behind(void **)
 {
-    (void)state;
     static struct contact contacts[4];
     struct greeter greeter = {.map = sealed(draft(READY), 3), .now_ns = SECOND};
     assert_int_equal(after_hello(&greeter, &contacts[0], 4), MESSAGE_READ_MAP);
@@ -354,9 +339,8 @@ static void a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_b
     map_unref(greeter.map);
 }
 
-static void the_copy_of_a_fenced_host_is_not_fetched(void **state)
+static void the_copy_of_a_fenced_host_is_not_fetched(void **)
 {
-    (void)state;
     static struct contact contact;
     struct map *map = sealed(draft(READY), 3);
     struct request request;
@@ -367,9 +351,8 @@ static void the_copy_of_a_fenced_host_is_not_fetched(void **state)
     map_unref(map);
 }
 
-static void the_largest_map_gives_a_host_eight_contacts(void **state)
+static void the_largest_map_gives_a_host_eight_contacts(void **)
 {
-    (void)state;
     static struct contacts contacts = {.self = {"s1"}};
     struct map *map = draft(NOT_YET);
     for (; map->host_count < HOST_COUNT_MAX; map->host_count++) {

@@ -45,9 +45,8 @@ static bool is_listed(const struct memberships *memberships, unsigned index)
     return found != NULL;
 }
 
-static void what_was_joined_is_listed_from_its_commit_on(void **state)
+static void what_was_joined_is_listed_from_its_commit_on(void **)
 {
-    (void)state;
     struct memberships memberships;
     struct random_source random = test_random();
     bool is_there[CHAIN_COUNT] = {0};
@@ -133,7 +132,7 @@ static void *read_on(void *arg)
     struct reader *reader = arg;
     struct world *world = reader->world;
     while (!atomic_load(&world->is_ending)) {
-        static _Thread_local struct reply reply;
+        static thread_local struct reply reply;
         struct store_txn *txn;
         const unsigned filled = atomic_load(&world->filled);
         const unsigned joined = atomic_load(&world->joined);
@@ -201,9 +200,8 @@ static void step(struct world *world, struct random_source *random, unsigned to)
         tick(world);
 }
 
-static void readers_see_whole_memberships_and_never_an_empty_one_that_was_full(void **state)
+static void readers_see_whole_memberships_and_never_an_empty_one_that_was_full(void **)
 {
-    (void)state;
     static struct world world;
     static struct reader readers[READER_COUNT];
     struct random_source random = test_random();

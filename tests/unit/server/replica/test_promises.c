@@ -249,9 +249,8 @@ static void run(uint32_t promise_count, uint64_t first_z)
     test_host_close(&host);
 }
 
-static void a_member_answers_as_if_it_had_flushed_every_promise(void **state)
+static void a_member_answers_as_if_it_had_flushed_every_promise(void **)
 {
-    (void)state;
     draws = test_random();
     run(1, 0);
     run(2, UINT64_C(1) << 34);

@@ -14,9 +14,8 @@
 
 /* ---------------------------------------------------------------- joining */
 
-static void a_member_from_genesis_knows_its_shards_as_finalized(void **state)
+static void a_member_from_genesis_knows_its_shards_as_finalized(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
     for (unsigned i = 0; i < 2; i++) {
@@ -33,9 +32,8 @@ static void a_member_from_genesis_knows_its_shards_as_finalized(void **state)
     test_host_close(&host);
 }
 
-static void what_has_not_been_committed_has_not_been_joined(void **state)
+static void what_has_not_been_committed_has_not_been_joined(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 4);
@@ -54,9 +52,8 @@ static void what_has_not_been_committed_has_not_been_joined(void **state)
     test_host_close(&host);
 }
 
-static void a_joined_configuration_is_served_and_survives(void **state)
+static void a_joined_configuration_is_served_and_survives(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 4);
@@ -74,9 +71,8 @@ static void a_joined_configuration_is_served_and_survives(void **state)
     test_host_close(&host);
 }
 
-static void twice_joined_in_one_transaction_is_joined_once(void **state)
+static void twice_joined_in_one_transaction_is_joined_once(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -88,9 +84,8 @@ static void twice_joined_in_one_transaction_is_joined_once(void **state)
     test_host_close(&host);
 }
 
-static void only_so_many_configurations_are_joined(void **state)
+static void only_so_many_configurations_are_joined(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -111,9 +106,8 @@ static void only_so_many_configurations_are_joined(void **state)
     test_host_close(&host);
 }
 
-static void a_shard_that_does_not_exist_has_no_configurations(void **state)
+static void a_shard_that_does_not_exist_has_no_configurations(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -128,9 +122,8 @@ static void a_shard_that_does_not_exist_has_no_configurations(void **state)
 
 /* ---------------------------------------------------------------- links */
 
-static void replies_show_the_pending_successor_from_its_commit_on(void **state)
+static void replies_show_the_pending_successor_from_its_commit_on(void **)
 {
-    (void)state;
     static struct described d[2];
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -162,9 +155,8 @@ static void replies_show_the_pending_successor_from_its_commit_on(void **state)
     test_host_close(&host);
 }
 
-static void a_promise_is_kept_after_a_crash(void **state)
+static void a_promise_is_kept_after_a_crash(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -191,9 +183,8 @@ static void a_promise_is_kept_after_a_crash(void **state)
     test_host_close(&host);
 }
 
-static void the_first_incarnation_of_a_member_is_kept(void **state)
+static void the_first_incarnation_of_a_member_is_kept(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
     struct request request = request_of(MESSAGE_REGISTER, &genesis[0]);
@@ -224,9 +215,8 @@ static bool find_job(struct test_host *host, struct stored_transfer *job)
     return error == AREG_OK;
 }
 
-static void the_worker_hears_of_its_job_when_it_is_durable(void **state)
+static void the_worker_hears_of_its_job_when_it_is_durable(void **)
 {
-    (void)state;
     static struct described d;
     struct stored_transfer job;
     struct test_host host;
@@ -264,9 +254,8 @@ static void the_worker_hears_of_its_job_when_it_is_durable(void **state)
     test_host_close(&host);
 }
 
-static void a_fragment_is_taken_over_from_the_configuration_before(void **state)
+static void a_fragment_is_taken_over_from_the_configuration_before(void **)
 {
-    (void)state;
     static struct described d, elsewhere;
     static uint8_t value[5000];
     struct test_host host;

@@ -16,9 +16,8 @@
 
 /* ---------------------------------------------------------------- answers */
 
-static void a_host_of_no_configuration_knows_nothing_but_itself(void **state)
+static void a_host_of_no_configuration_knows_nothing_but_itself(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 9);
     assert_int_equal(write_one(&host, put_to(0, "k", tag_of(1), 10)), REPLY_UNKNOWN_CONFIG);
@@ -33,9 +32,8 @@ static void a_host_of_no_configuration_knows_nothing_but_itself(void **state)
     test_host_close(&host);
 }
 
-static void a_foreign_configuration_is_unknown_and_nothing_is_stored(void **state)
+static void a_foreign_configuration_is_unknown_and_nothing_is_stored(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 2); /* "s2": shards 0 and 1, not 2 */
     struct request foreign[4];
@@ -64,9 +62,8 @@ static void a_foreign_configuration_is_unknown_and_nothing_is_stored(void **stat
     test_host_close(&host);
 }
 
-static void a_greeting_says_who_it_is_and_what_the_cluster_is(void **state)
+static void a_greeting_says_who_it_is_and_what_the_cluster_is(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 4);
     struct request request = {.kind = MESSAGE_HELLO, .op = 9};
@@ -85,9 +82,8 @@ static void a_greeting_says_who_it_is_and_what_the_cluster_is(void **state)
     test_host_close(&host);
 }
 
-static void what_does_not_belong_is_invalid(void **state)
+static void what_does_not_belong_is_invalid(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     struct request request = put_to(0, "k", tag_of(1), 10);
@@ -106,9 +102,8 @@ static void what_does_not_belong_is_invalid(void **state)
     test_host_close(&host);
 }
 
-static void shards_and_pools_are_kept_apart(void **state)
+static void shards_and_pools_are_kept_apart(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     for (uint32_t shard = 0; shard < 3; shard++)
@@ -121,9 +116,8 @@ static void shards_and_pools_are_kept_apart(void **state)
     test_host_close(&host);
 }
 
-static void damage_is_counted_when_it_is_met(void **state)
+static void damage_is_counted_when_it_is_met(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     write_one(&host, put_to(0, "k", tag_of(1), 1000));
@@ -137,9 +131,8 @@ static void damage_is_counted_when_it_is_met(void **state)
     test_host_close(&host);
 }
 
-static void a_full_host_refuses_larger_values_and_takes_deletes_and_confirmations(void **state)
+static void a_full_host_refuses_larger_values_and_takes_deletes_and_confirmations(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     for (uint64_t z = 1; z <= 3; z++)
@@ -192,9 +185,8 @@ static uint64_t keys_of(const struct slice *payload)
     return bits;
 }
 
-static void pages_hold_the_keys_after_a_place_in_order(void **state)
+static void pages_hold_the_keys_after_a_place_in_order(void **)
 {
-    (void)state;
     struct test_host host;
     struct random_source random = test_random();
     uint64_t there = 0;
@@ -234,9 +226,8 @@ static void pages_hold_the_keys_after_a_place_in_order(void **state)
     test_host_close(&host);
 }
 
-static void a_page_ends_at_its_limit_of_bytes(void **state)
+static void a_page_ends_at_its_limit_of_bytes(void **)
 {
-    (void)state;
     struct test_host host;
     char key[AREG_KEY_BYTES_MAX + 1];
     open_host(&host, TWO_POOLS, 1);
@@ -318,9 +309,8 @@ static unsigned random_batch(struct random_source *random, struct request *reque
     return count;
 }
 
-static void what_was_aborted_and_repeated_is_as_if_done_once(void **state)
+static void what_was_aborted_and_repeated_is_as_if_done_once(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (unsigned run = 0; run < 20; run++) {
         struct test_host once, often;

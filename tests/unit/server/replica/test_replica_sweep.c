@@ -16,9 +16,8 @@
 
 /* ---------------------------------------------------------------- sweeping */
 
-static void superseded_entries_stay_for_the_grace_time_and_then_go(void **state)
+static void superseded_entries_stay_for_the_grace_time_and_then_go(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     test_host_pass(&host, GRACE_NS);
@@ -39,9 +38,8 @@ static void superseded_entries_stay_for_the_grace_time_and_then_go(void **state)
     test_host_close(&host);
 }
 
-static void a_stop_within_the_grace_time_drops_the_superseded_entries(void **state)
+static void a_stop_within_the_grace_time_drops_the_superseded_entries(void **)
 {
-    (void)state;
     enum { KEY_COUNT = 300 }; /* more than one commit sweeps */
     struct test_host host;
     char key[16];
@@ -60,9 +58,8 @@ static void a_stop_within_the_grace_time_drops_the_superseded_entries(void **sta
     test_host_close(&host);
 }
 
-static void a_late_put_below_what_is_confirmed_goes_after_the_grace_time(void **state)
+static void a_late_put_below_what_is_confirmed_goes_after_the_grace_time(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     write_one(&host, put_to(0, "k", tag_of(5), 100));
@@ -76,9 +73,8 @@ static void a_late_put_below_what_is_confirmed_goes_after_the_grace_time(void **
     test_host_close(&host);
 }
 
-static void absurd_confirmations_are_not_remembered(void **state)
+static void absurd_confirmations_are_not_remembered(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     write_one(&host, put_to(0, "k", tag_of(5), 100));
@@ -100,9 +96,8 @@ static void leave_superseded(struct test_host *host, uint32_t shard, const char 
     write_one(host, put_to(shard, key, tag_of(3), 100));
 }
 
-static void what_was_superseded_before_a_crash_is_swept_after_it(void **state)
+static void what_was_superseded_before_a_crash_is_swept_after_it(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     char key[8];
@@ -134,9 +129,8 @@ static void fill_the_sweep(struct test_host *host)
     }
 }
 
-static void when_too_many_wait_a_scan_finds_the_rest(void **state)
+static void when_too_many_wait_a_scan_finds_the_rest(void **)
 {
-    (void)state;
     /* The queue overflows while no scan is running, or after the running scan has passed. */
     for (unsigned during = 0; during <= 1; during++) {
         struct test_host host;
@@ -175,9 +169,8 @@ static void damage_k1(struct test_host *host)
 }
 
 /* Other hosts may lack the register, so without its key a transfer would leave the register behind. */
-static void the_key_of_a_record_that_does_not_decode_is_listed(void **state)
+static void the_key_of_a_record_that_does_not_decode_is_listed(void **)
 {
-    (void)state;
     struct test_host host;
     open_host(&host, TWO_POOLS, 1);
     write_one(&host, put_to(0, "k0", tag_of(1), 10));
@@ -200,9 +193,8 @@ static void the_key_of_a_record_that_does_not_decode_is_listed(void **state)
     test_host_close(&host);
 }
 
-static void a_record_that_does_not_decode_is_no_reason_to_leave_other_shards(void **state)
+static void a_record_that_does_not_decode_is_no_reason_to_leave_other_shards(void **)
 {
-    (void)state;
     struct test_host host;
     struct store_txn *txn;
     open_host(&host, TWO_POOLS, 1);

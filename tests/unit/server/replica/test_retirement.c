@@ -56,9 +56,8 @@ static void expect_retired(struct test_host *host, const struct described *c, co
     }
 }
 
-static void a_retired_configuration_answers_nothing_but_where_to_go(void **state)
+static void a_retired_configuration_answers_nothing_but_where_to_go(void **)
 {
-    (void)state;
     static struct described d, e;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -89,9 +88,8 @@ static void a_retired_configuration_answers_nothing_but_where_to_go(void **state
     test_host_close(&host);
 }
 
-static void what_has_not_been_committed_has_not_been_retired(void **state)
+static void what_has_not_been_committed_has_not_been_retired(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -110,9 +108,8 @@ static void what_has_not_been_committed_has_not_been_retired(void **state)
     test_host_close(&host);
 }
 
-static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined(void **state)
+static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined(void **)
 {
-    (void)state;
     static struct described d[2], e, f;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -134,9 +131,8 @@ static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined
     test_host_close(&host);
 }
 
-static void a_lost_proposal_is_retired_by_its_rival(void **state)
+static void a_lost_proposal_is_retired_by_its_rival(void **)
 {
-    (void)state;
     static struct described lost, won;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -153,9 +149,8 @@ static void a_lost_proposal_is_retired_by_its_rival(void **state)
     test_host_close(&host);
 }
 
-static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
+static void a_host_that_is_no_member_learns_what_is_finalized(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 9);
@@ -174,9 +169,8 @@ static void a_host_that_is_no_member_learns_what_is_finalized(void **state)
 
 enum { MANY = 1500, DELETED_AT_ONCE_MAX = 512 };
 
-static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **state)
+static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **)
 {
-    (void)state;
     for (unsigned crashes = 0; crashes <= 1; crashes++) {
         static struct described d;
         struct test_host host;
@@ -212,9 +206,8 @@ static void data_of_a_retired_configuration_is_deleted_in_small_steps(void **sta
     }
 }
 
-static void a_busy_host_deletes_as_fast_in_smaller_steps(void **state)
+static void a_busy_host_deletes_as_fast_in_smaller_steps(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -234,9 +227,8 @@ static void a_busy_host_deletes_as_fast_in_smaller_steps(void **state)
     test_host_close(&host);
 }
 
-static void a_retired_configuration_goes_soon_after_its_data(void **state)
+static void a_retired_configuration_goes_soon_after_its_data(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -268,9 +260,8 @@ static void a_retired_configuration_goes_soon_after_its_data(void **state)
     test_host_close(&host);
 }
 
-static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **state)
+static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **)
 {
-    (void)state;
     static struct described d;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);
@@ -303,9 +294,8 @@ static void accept_data(struct test_host *host)
     test_host_restart(host);
 }
 
-static void a_retired_configuration_leads_to_the_kept_one_that_is_back(void **state)
+static void a_retired_configuration_leads_to_the_kept_one_that_is_back(void **)
 {
-    (void)state;
     static struct described kept, undone;
     struct test_host host;
     open_host(&host, ONE_POOL, 1);

@@ -88,9 +88,8 @@ static void take_one(struct sweep_queue *queue, struct twin *twin, uint64_t now_
     assert_true(tag_equal(item->superseded, waiting->superseded));
 }
 
-static void it_gives_out_what_a_plain_list_would(void **state)
+static void it_gives_out_what_a_plain_list_would(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct sweep_queue queue;
     static struct twin twin;
@@ -132,9 +131,8 @@ static void it_gives_out_what_a_plain_list_would(void **state)
     sweep_fini(&queue);
 }
 
-static void other_threads_do_not_take_a_register_for_another_one_of_its_bucket(void **state)
+static void other_threads_do_not_take_a_register_for_another_one_of_its_bucket(void **)
 {
-    (void)state;
     struct sweep_queue queue;
     char text[16];
     assert_true(sweep_init(&queue));
@@ -152,9 +150,8 @@ static void other_threads_do_not_take_a_register_for_another_one_of_its_bucket(v
     sweep_fini(&queue);
 }
 
-static void a_full_one_says_so_and_still_hears_of_what_it_has(void **state)
+static void a_full_one_says_so_and_still_hears_of_what_it_has(void **)
 {
-    (void)state;
     struct sweep_queue queue;
     char text[16];
     assert_true(sweep_init(&queue));

@@ -49,9 +49,8 @@ static void renew_watchers(uint64_t run, uint32_t step_count)
     assert_non_null(watchers);
 }
 
-static int start(void **state)
+static int start(void **)
 {
-    (void)state;
     open_host(&host, ONE_POOL, 1);
     renew_watchers(1, WATCH_STEP_COUNT_MAX);
     refused = NULL;
@@ -59,9 +58,8 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int stop(void **)
 {
-    (void)state;
     watchers_destroy(watchers, NULL);
     watchers = NULL;
     test_host_close(&host);
@@ -144,9 +142,8 @@ static void catch_up_and_wait(struct watch *watch)
 
 /* ---------------------------------------------------------------- listings */
 
-static void with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listing(void **state)
+static void with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listing(void **)
 {
-    (void)state;
     put(&genesis[0], "a", 1);
     index_state = INDEX_COLD;
     struct watch watch = watch_of("a", 1);
@@ -160,9 +157,8 @@ static void with_a_cold_index_only_a_request_that_readers_can_warm_gets_a_listin
     }
 }
 
-static void a_listing_that_has_not_begun_is_not_overrun(void **state)
+static void a_listing_that_has_not_begun_is_not_overrun(void **)
 {
-    (void)state;
     put(&genesis[0], "a", 1);
     index_state = INDEX_COLD;
     struct watch watch = watch_of("a", 1);
@@ -173,9 +169,8 @@ static void a_listing_that_has_not_begun_is_not_overrun(void **state)
     assert_string_equal(ask(&watch), "final0 list0* a=2 listed0*");
 }
 
-static void a_watch_begins_with_the_matching_keys_of_each_shard(void **state)
+static void a_watch_begins_with_the_matching_keys_of_each_shard(void **)
 {
-    (void)state;
     put(&genesis[0], "ab", 1);
     put(&genesis[0], "b", 2);
     put(&genesis[1], "a", 3);
@@ -189,9 +184,8 @@ static void a_watch_begins_with_the_matching_keys_of_each_shard(void **state)
     assert_string_equal(ask(&watch), "final0 list0* a=3 listed0*");
 }
 
-static void a_listing_tells_which_tombstones_are_confirmed(void **state)
+static void a_listing_tells_which_tombstones_are_confirmed(void **)
 {
-    (void)state;
     struct request deletes[] = {put_of(&genesis[0], "a", 1), put_of(&genesis[0], "b", 2),
                                 confirm_to(0, "b", tag_of(2))};
     deletes[0].put_data.entry.flags = deletes[1].put_data.entry.flags = ENTRY_TOMBSTONE;
@@ -201,9 +195,8 @@ static void a_listing_tells_which_tombstones_are_confirmed(void **state)
     assert_string_equal(ask(&watch), "final0 list0* a=-1 b=-2! listed0*");
 }
 
-static void a_write_behind_the_position_of_a_listing_is_reported(void **state)
+static void a_write_behind_the_position_of_a_listing_is_reported(void **)
 {
-    (void)state;
     renew_watchers(1, 4);
     put(&genesis[0], "a", 1);
     put(&genesis[0], "b", 1);
@@ -215,9 +208,8 @@ static void a_write_behind_the_position_of_a_listing_is_reported(void **state)
     assert_string_equal(ask(&watch), NO_REPLY);
 }
 
-static void an_overrun_cursor_or_one_of_another_start_lists_again(void **state)
+static void an_overrun_cursor_or_one_of_another_start_lists_again(void **)
 {
-    (void)state;
     struct watch watch = watch_of("a", 1);
     ask(&watch);
     put(&genesis[0], "a", 1);
@@ -233,9 +225,8 @@ static void an_overrun_cursor_or_one_of_another_start_lists_again(void **state)
     assert_string_equal(ask(&watch), "final0 list0* a=1 listed0*");
 }
 
-static void a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request(void **state)
+static void a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request(void **)
 {
-    (void)state;
     renew_watchers(1, 4);
     put(&genesis[0], "a", 1);
     put(&genesis[0], "b", 1);
@@ -252,9 +243,8 @@ static void a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request(void
     assert_true(watch.last.watch.is_restarted);
 }
 
-static void no_damage_to_a_cursor_shows_a_key_of_another_watch(void **state)
+static void no_damage_to_a_cursor_shows_a_key_of_another_watch(void **)
 {
-    (void)state;
     struct random_source random = {(uint64_t)time(NULL)};
     print_message("seed %" PRIu64 "\n", random.state);
     renew_watchers(1, 4);
@@ -275,9 +265,8 @@ static void no_damage_to_a_cursor_shows_a_key_of_another_watch(void **state)
 
 /* ---------------------------------------------------------------- the ring */
 
-static void only_committed_entries_that_match_end_a_hold(void **state)
+static void only_committed_entries_that_match_end_a_hold(void **)
 {
-    (void)state;
     struct watch prefix = watch_of("a", 1);
     struct watch exact = watch_of("a", 1);
     exact.request.watch.is_exact = true;
@@ -298,9 +287,8 @@ static void only_committed_entries_that_match_end_a_hold(void **state)
 }
 
 /* Readers see a commit a moment before the writer publishes its hints. */
-static void the_reply_to_an_export_waits_for_the_hints_of_a_commit_that_has_begun(void **state)
+static void the_reply_to_an_export_waits_for_the_hints_of_a_commit_that_has_begun(void **)
 {
-    (void)state;
     struct watch export = watch_of("a", 1);
     export.request.watch.is_prompt = export.request.watch.shows_versions = true;
     const uint32_t slot = memberships_find(&host.replica->memberships, 0, genesis[0].config.id)->slot;
@@ -313,9 +301,8 @@ static void the_reply_to_an_export_waits_for_the_hints_of_a_commit_that_has_begu
     }
 }
 
-static void repairs_and_moves_give_hints(void **state)
+static void repairs_and_moves_give_hints(void **)
 {
-    (void)state;
     static struct described next;
     struct watch watch = watch_of("", 1);
     catch_up_and_wait(&watch);
@@ -332,9 +319,8 @@ static void repairs_and_moves_give_hints(void **state)
     assert_string_equal(heard(&watch), "k=4");
 }
 
-static void a_watch_hears_of_each_step_of_a_change(void **state)
+static void a_watch_hears_of_each_step_of_a_change(void **)
 {
-    (void)state;
     static struct described next;
     static struct described last;
     describe_next(&next, &genesis[0].config, "rs:3,1", HOSTS, 1);
@@ -357,9 +343,8 @@ static void a_watch_hears_of_each_step_of_a_change(void **state)
     assert_string_equal(ask(&late), "final2");
 }
 
-static void the_ring_keeps_the_latest_keys_of_any_size_intact(void **state)
+static void the_ring_keeps_the_latest_keys_of_any_size_intact(void **)
 {
-    (void)state;
     enum { HINT_COUNT = 64 };
     static uint8_t bytes[AREG_KEY_BYTES_MAX + UINT8_MAX];
     struct random_source random = {(uint64_t)time(NULL)};
@@ -384,9 +369,8 @@ static void the_ring_keeps_the_latest_keys_of_any_size_intact(void **state)
 
 /* ---------------------------------------------------------------- held requests */
 
-static void a_hold_ends_after_five_seconds_with_a_fresh_cursor(void **state)
+static void a_hold_ends_after_five_seconds_with_a_fresh_cursor(void **)
 {
-    (void)state;
     struct watch watch = watch_of("a", 1);
     catch_up_and_wait(&watch);
     assert_in_range(watchers_wake_ns(watchers), host.now_ns + HOLD_NS - 100 * MS, host.now_ns + HOLD_NS);
@@ -400,9 +384,8 @@ static void a_hold_ends_after_five_seconds_with_a_fresh_cursor(void **state)
     assert_false(watch.last.watch.is_restarted || watch.last.watch.is_crowded);
 }
 
-static void a_crowded_host_replies_at_once(void **state)
+static void a_crowded_host_replies_at_once(void **)
 {
-    (void)state;
     static struct watch watches[HELD_COUNT + 1];
     for (unsigned i = 0; i <= HELD_COUNT; i++) {
         watches[i] = watch_of("a", 1);
@@ -416,9 +399,8 @@ static void a_crowded_host_replies_at_once(void **state)
     assert_string_equal(ask(&watches[HELD_COUNT]), "a=1");
 }
 
-static void a_configuration_that_is_not_judged_is_listed_only_when_it_opens(void **state)
+static void a_configuration_that_is_not_judged_is_listed_only_when_it_opens(void **)
 {
-    (void)state;
     struct watch watch = watch_of("", 2);
     put(&genesis[0], "a", 1);
     put(&genesis[1], "b", 2);
@@ -431,9 +413,8 @@ static void a_configuration_that_is_not_judged_is_listed_only_when_it_opens(void
     catch_up_and_wait(&watch);
 }
 
-static void the_fence_refuses_a_held_request(void **state)
+static void the_fence_refuses_a_held_request(void **)
 {
-    (void)state;
     static const struct config_id all;
     struct watch watch = watch_of("", 2);
     catch_up_and_wait(&watch);

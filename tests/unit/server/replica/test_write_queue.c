@@ -45,9 +45,8 @@ static struct model_packet *model_first(struct model_packet *packets, unsigned c
     return first;
 }
 
-static void the_order_is_that_of_a_search_for_the_earliest_due_time(void **state)
+static void the_order_is_that_of_a_search_for_the_earliest_due_time(void **)
 {
-    (void)state;
     static struct model_packet packets[PACKET_COUNT];
     struct random_source random = test_random();
     for (unsigned round = 0; round < 200; round++) {
@@ -70,9 +69,8 @@ static void the_order_is_that_of_a_search_for_the_earliest_due_time(void **state
     }
 }
 
-static void a_packet_is_due_with_its_earliest_request(void **state)
+static void a_packet_is_due_with_its_earliest_request(void **)
 {
-    (void)state;
     struct queued_write packet = {.arrived_ns = 5};
     static const uint32_t dues_ms[] = {0, UINT32_MAX, 7, 0, 30};
     for (unsigned i = 0; i < sizeof dues_ms / sizeof dues_ms[0]; i++)
@@ -109,9 +107,8 @@ static uint64_t last_commit_ns(struct write_queue *queue, struct disk disk, bool
     return commit_ns;
 }
 
-static void commits_are_short_only_while_deadlines_are_in_use_and_follow_the_disk(void **state)
+static void commits_are_short_only_while_deadlines_are_in_use_and_follow_the_disk(void **)
 {
-    (void)state;
     struct write_queue queue = {0};
     const struct disk fast = {.flush_ns = MS / 5, .bytes_per_ms = 200000};
     const struct disk slow = {.flush_ns = 5 * MS, .bytes_per_ms = 100000};
@@ -121,9 +118,8 @@ static void commits_are_short_only_while_deadlines_are_in_use_and_follow_the_dis
     assert_in_range(last_commit_ns(&queue, fast, true), 4 * MS, 5 * MS);
 }
 
-static void a_host_that_starts_under_load_measures_its_flush_with_one_small_commit(void **state)
+static void a_host_that_starts_under_load_measures_its_flush_with_one_small_commit(void **)
 {
-    (void)state;
     struct queued_write packets[4];
     struct write_queue queue = {0};
     for (unsigned round = 0; round < 2; round++) {

@@ -30,7 +30,7 @@ int bench_tear_down(void **state);
 #define BENCH_CASES(claim)                                                                                             \
     {#claim " (LMDB)", claim, bench_set_up_lmdb, bench_tear_down, NULL},                                               \
     {                                                                                                                  \
-#claim " (memory)", claim, bench_set_up_memory, bench_tear_down, NULL                                          \
+        #claim " (memory)", claim, bench_set_up_memory, bench_tear_down, NULL                                          \
     }
 
 /** A new empty directory, and what deletes it with the files in it. */

@@ -8,7 +8,6 @@
 #ifndef TESTS_UNIT_SERVER_STORE_CALLS_H
 #define TESTS_UNIT_SERVER_STORE_CALLS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /** What may happen to a call, besides an errno or a code of LMDB. */

@@ -10,8 +10,6 @@
 
 #include "core/base/random.h"
 
-#include <stdbool.h>
-
 /** Begin to record an empty directory. The path is borrowed. */
 void tape_init(const char *path);
 void tape_fini(void);

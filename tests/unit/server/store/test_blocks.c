@@ -505,9 +505,8 @@ static void window_step(struct window *window, struct random_source *random)
         window->blocks.end = WINDOW_BEGIN + end;
 }
 
-static void each_block_is_used_spare_or_a_hole_as_a_model_says_and_the_first_fit_is_taken(void **state)
+static void each_block_is_used_spare_or_a_hole_as_a_model_says_and_the_first_fit_is_taken(void **)
 {
-    (void)state;
     static struct window window;
     struct random_source random = test_random();
     for (unsigned round = 0; round < 30; round++) {

@@ -53,8 +53,8 @@ static struct {
     bool cannot_ask;      /* whether it has a page */
     uint64_t first_block; /* the earlier ones count as used, but are holes */
 } disk;
-static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
-static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t copy[LARGE_BYTES];
+static alignas(DIRECT_ALIGNMENT_BYTES) uint8_t fragment[LARGE_BYTES];
+static alignas(DIRECT_ALIGNMENT_BYTES) uint8_t copy[LARGE_BYTES];
 
 __attribute__((visibility("default"))) ssize_t preadv(int descriptor, const struct iovec *parts, int count,
                                                       off_t offset)
@@ -169,9 +169,8 @@ static void assert_reads_back(size_t bytes)
     assert_memory_equal(copy, fragment, bytes);
 }
 
-static void a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read(void **state)
+static void a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < STREAM_BYTES_MIN / LARGE_BYTES; i++)
         assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
     assert_int_equal(overwrite(PIECE_BYTES_MAX), AREG_OK);
@@ -184,9 +183,8 @@ static void a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read(voi
     assert_int_equal(disk.direct_count, 1);
 }
 
-static void a_fragment_that_was_read_before_ends_no_stream(void **state)
+static void a_fragment_that_was_read_before_ends_no_stream(void **)
 {
-    (void)state;
     assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
     assert_reads_back(LARGE_BYTES);
     atomic_store(&disk.file.unread_bytes, STREAM_BYTES_MIN);
@@ -218,18 +216,16 @@ static size_t write_old_fragment(void)
     return bytes;
 }
 
-static void an_old_fragment_enters_the_cache_only_if_it_is_read_often(void **state)
+static void an_old_fragment_enters_the_cache_only_if_it_is_read_often(void **)
 {
-    (void)state;
     const size_t bytes = write_old_fragment();
     for (unsigned i = 0; i < 4 * MISSES_PER_ENTRY; i++)
         assert_reads_back(bytes);
     assert_in_range(disk.direct_read_count, 1, 2 * MISSES_PER_ENTRY);
 }
 
-static void a_direct_read_that_fails_falls_back_to_the_cache(void **state)
+static void a_direct_read_that_fails_falls_back_to_the_cache(void **)
 {
-    (void)state;
     const size_t bytes = write_old_fragment();
     disk.direct_errno = EINVAL;
     assert_reads_back(bytes);
@@ -244,9 +240,8 @@ static void write_cold_fragment(size_t bytes)
     disk.is_cold = true;
 }
 
-static void three_of_four_cold_reads_bypass_the_cache(void **state)
+static void three_of_four_cold_reads_bypass_the_cache(void **)
 {
-    (void)state;
     for (size_t bytes = LARGE_BYTES - 1; bytes <= LARGE_BYTES; bytes++) {
         write_cold_fragment(bytes);
         disk.direct_read_count = 0;
@@ -261,9 +256,8 @@ static void three_of_four_cold_reads_bypass_the_cache(void **state)
     assert_int_equal(disk.direct_read_count, 0);
 }
 
-static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt(void **state)
+static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt(void **)
 {
-    (void)state;
     write_cold_fragment(LARGE_BYTES);
     const struct extent too_small = {disk.first_block, disk.extents[0].count - 1};
     assert_int_equal(fragment_file_read(&disk.file, &too_small, 1, copy, LARGE_BYTES), AREG_ECORRUPT);
@@ -273,9 +267,8 @@ static void a_cold_fragment_that_is_cut_off_or_larger_than_its_blocks_is_corrupt
     assert_int_equal(disk.direct_read_count, 1);
 }
 
-static void a_read_that_may_not_wait_takes_only_what_the_cache_has(void **state)
+static void a_read_that_may_not_wait_takes_only_what_the_cache_has(void **)
 {
-    (void)state;
     skip_without_preadv2();
     write_cold_fragment(LARGE_BYTES - 1);
     memset(copy, 0, sizeof copy);
@@ -289,9 +282,8 @@ static void a_read_that_may_not_wait_takes_only_what_the_cache_has(void **state)
     assert_false(fragment_file_read_cached(&disk.file, halves, 2, copy, LARGE_BYTES - 1));
 }
 
-static void small_fragments_and_unaligned_memory_always_use_the_cache(void **state)
+static void small_fragments_and_unaligned_memory_always_use_the_cache(void **)
 {
-    (void)state;
     write_cold_fragment(PIECE_BYTES_MAX);
     assert_reads_back(PIECE_BYTES_MAX);
     assert_int_equal(disk.file.unread_bytes, 0);
@@ -305,9 +297,8 @@ static void small_fragments_and_unaligned_memory_always_use_the_cache(void **sta
     assert_int_equal(disk.direct_read_count, 0);
 }
 
-static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(void **state)
+static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 100; i++) {
         const size_t bytes = LARGE_BYTES - random_below(&disk.random, 2 * BLOCK_BYTES);
         atomic_store(&disk.file.unread_bytes, random_below(&disk.random, 2) * STREAM_BYTES_MIN);
@@ -317,9 +308,8 @@ static void a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced(
     assert_true(disk.direct_count > 0);
 }
 
-static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache(void **state)
+static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache(void **)
 {
-    (void)state;
     atomic_store(&disk.file.unread_bytes, STREAM_BYTES_MIN);
     disk.direct_errno = ENOSPC;
     assert_int_equal(overwrite(LARGE_BYTES), AREG_EFULL);
@@ -336,9 +326,8 @@ static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the
     assert_reads_back(LARGE_BYTES);
 }
 
-static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block(void **state)
+static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block(void **)
 {
-    (void)state;
     enum { BYTES = 2 * BLOCK_BYTES + 5, REST_BYTES = BLOCK_BYTES - 5 };
     static const uint8_t zeroes[REST_BYTES];
     disk.write_bytes_max = 1001;
@@ -349,9 +338,8 @@ static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_bloc
     assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, copy, 3 * BLOCK_BYTES + 1), AREG_ECORRUPT);
 }
 
-static void the_scrub_reads_the_disk_and_ends_no_stream(void **state)
+static void the_scrub_reads_the_disk_and_ends_no_stream(void **)
 {
-    (void)state;
     uint32_t checksum;
     const uint32_t count = 1;
     assert_int_equal(overwrite(LARGE_BYTES - 1), AREG_OK);
@@ -369,9 +357,8 @@ static void the_scrub_reads_the_disk_and_ends_no_stream(void **state)
                      AREG_ECORRUPT);
 }
 
-static void the_scrub_needs_every_byte_of_a_fragment_but_not_the_zeroes_behind_it(void **state)
+static void the_scrub_needs_every_byte_of_a_fragment_but_not_the_zeroes_behind_it(void **)
 {
-    (void)state;
     enum { BYTES = BLOCK_BYTES + 5 };
     uint32_t checksum;
     assert_int_equal(overwrite(BYTES), AREG_OK);
@@ -390,9 +377,8 @@ static bool system_may_batch(void)
     return may_batch;
 }
 
-static void a_batch_of_reads_survives_a_signal_and_reports_nothing_as_read_after_an_error(void **state)
+static void a_batch_of_reads_survives_a_signal_and_reports_nothing_as_read_after_an_error(void **)
 {
-    (void)state;
     static const struct {
         long call;
         int code;
@@ -415,9 +401,8 @@ static void a_batch_of_reads_survives_a_signal_and_reports_nothing_as_read_after
     }
 }
 
-static void probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size(void **state)
+static void probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size(void **)
 {
-    (void)state;
     static const uint32_t sizes[] = {BLOCK_BYTES, BLOCK_BYTES + 1, 2 * BLOCK_BYTES, 2 * BLOCK_BYTES + 1};
     struct extent extents[4];
     struct fragment_probe probes[4];
@@ -434,9 +419,8 @@ static void probes_do_not_vouch_for_a_fragment_whose_blocks_do_not_fit_its_size(
         skip();
 }
 
-static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **state)
+static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **)
 {
-    (void)state;
     enum { COUNT = FRAGMENT_PROBE_COUNT_MAX, ROTTEN = 7, UNPLACED = 8, CUT_OFF = COUNT - 1 };
     struct extent extents[COUNT];
     struct fragment_probe probes[COUNT] = {0};
@@ -524,9 +508,8 @@ static void assert_space(uint64_t fragment_count)
     assert_in_range((uint64_t)status.st_blocks * S_BLKSIZE, bytes, bytes + METADATA_BYTES_MAX);
 }
 
-static void blocks_return_to_the_file_system_when_their_last_reader_has_ended(void **state)
+static void blocks_return_to_the_file_system_when_their_last_reader_has_ended(void **)
 {
-    (void)state;
     store_all();
     drop(1, 9);
     drop(10, STORED_COUNT);
@@ -542,9 +525,8 @@ static void blocks_return_to_the_file_system_when_their_last_reader_has_ended(vo
     assert_space(3);
 }
 
-static void a_write_during_the_punching_gets_other_blocks(void **state)
+static void a_write_during_the_punching_gets_other_blocks(void **)
 {
-    (void)state;
     store_all();
     drop(0, STORED_COUNT);
     fragment_file_begin(&disk.file, 1);
@@ -558,9 +540,8 @@ static void a_write_during_the_punching_gets_other_blocks(void **state)
     assert_int_equal(fragment_file_usage(&disk.file).used_bytes, first_offset() + LARGE_BYTES);
 }
 
-static void punching_stops_after_a_tenth_of_a_second_and_goes_on_with_the_next_call(void **state)
+static void punching_stops_after_a_tenth_of_a_second_and_goes_on_with_the_next_call(void **)
 {
-    (void)state;
     store_all();
     for (unsigned i = 0; i < 10; i += 2)
         drop(i, i + 1);
@@ -575,9 +556,8 @@ static void punching_stops_after_a_tenth_of_a_second_and_goes_on_with_the_next_c
     }
 }
 
-static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void **state)
+static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void **)
 {
-    (void)state;
     store_all();
     for (unsigned start = 0; start < 2; start++) {
         fragment_file_close(&disk.file);
@@ -594,9 +574,8 @@ static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void *
     }
 }
 
-static void a_file_system_without_holes_gets_the_end_of_the_file_back(void **state)
+static void a_file_system_without_holes_gets_the_end_of_the_file_back(void **)
 {
-    (void)state;
     disk.punch_errno = disk.first_block ? ENOSYS : EOPNOTSUPP;
     store_all();
     drop(0, 9);
@@ -606,9 +585,8 @@ static void a_file_system_without_holes_gets_the_end_of_the_file_back(void **sta
     assert_stored(9);
 }
 
-static void blocks_that_could_not_be_punched_are_tried_again(void **state)
+static void blocks_that_could_not_be_punched_are_tried_again(void **)
 {
-    (void)state;
     disk.punch_errno = ENOSPC;
     store_all();
     drop(0, STORED_COUNT);
@@ -619,9 +597,8 @@ static void blocks_that_could_not_be_punched_are_tried_again(void **state)
     assert_space(0);
 }
 
-static void replacements_work_when_another_program_takes_all_that_is_returned(void **state)
+static void replacements_work_when_another_program_takes_all_that_is_returned(void **)
 {
-    (void)state;
     store_all();
     disk.is_full = true;
     disk.headroom_begin = first_offset() + (off_t)STORED_COUNT * LARGE_BYTES;
@@ -636,9 +613,8 @@ static void replacements_work_when_another_program_takes_all_that_is_returned(vo
     }
 }
 
-static void a_refused_write_leaves_the_figures_as_they_were(void **state)
+static void a_refused_write_leaves_the_figures_as_they_were(void **)
 {
-    (void)state;
     store_one(0);
     const struct fragment_usage before = fragment_file_usage(&disk.file);
     disk.is_full = true;
@@ -650,9 +626,8 @@ static void a_refused_write_leaves_the_figures_as_they_were(void **state)
 
 /* ---------------------------------------------------------------- scattered fragments */
 
-static void a_fragment_in_many_extents_is_read_whole_in_every_way(void **state)
+static void a_fragment_in_many_extents_is_read_whole_in_every_way(void **)
 {
-    (void)state;
     enum { RUN_BLOCKS = LARGE_BLOCKS / 4, BYTES = LARGE_BYTES - 7 };
     uint32_t checksum;
     store_one(0);
@@ -681,9 +656,8 @@ static void a_fragment_in_many_extents_is_read_whole_in_every_way(void **state)
     }
 }
 
-static void blocks_are_free_only_after_their_commit_and_its_readers_also_beyond_2_to_the_32_commits(void **state)
+static void blocks_are_free_only_after_their_commit_and_its_readers_also_beyond_2_to_the_32_commits(void **)
 {
-    (void)state;
     enum { COUNT = 200 };
     const uint64_t commit = UINT64_C(5) << 32;
     struct extent extents[COUNT];
@@ -717,9 +691,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     fragment_file_close(&disk.file);
     directory_remove(disk.path);
     return disk.context_count;

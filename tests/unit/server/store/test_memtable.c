@@ -153,9 +153,8 @@ static void model_add(struct model *model, unsigned commit, unsigned index, int1
 
 /* ---------------------------------------------------------------- cases */
 
-static void each_reader_sees_the_versions_of_its_commit(void **state)
+static void each_reader_sees_the_versions_of_its_commit(void **)
 {
-    (void)state;
     static struct model model;
     struct random_source random = test_random();
     const int64_t block_count = memory_blocks();
@@ -181,9 +180,8 @@ static void each_reader_sees_the_versions_of_its_commit(void **state)
     assert_int_equal(memory_blocks(), block_count);
 }
 
-static void a_key_with_the_hash_of_another_one_is_not_taken_for_it(void **state)
+static void a_key_with_the_hash_of_another_one_is_not_taken_for_it(void **)
 {
-    (void)state;
     struct memtable *const memtable = memtable_create(0, 1);
     const struct change change = change_of(0);
     const uint64_t hash = memtable_hash(change.table, change.key);
@@ -194,9 +192,8 @@ static void a_key_with_the_hash_of_another_one_is_not_taken_for_it(void **state)
     memtable_destroy(memtable);
 }
 
-static void a_search_compares_few_keys(void **state)
+static void a_search_compares_few_keys(void **)
 {
-    (void)state;
     enum { COUNT = 4096 };
     struct memtable *const memtable = memtable_create(MIB, 1);
     comparison_count = 0;
@@ -208,9 +205,8 @@ static void a_search_compares_few_keys(void **state)
     memtable_destroy(memtable);
 }
 
-static void its_size_includes_the_rests_of_chunks_that_it_cannot_use(void **state)
+static void its_size_includes_the_rests_of_chunks_that_it_cannot_use(void **)
 {
-    (void)state;
     enum { CHUNK_BYTES = 64 << 10, COUNT = 10 };
     struct memtable *const memtable = memtable_create(0, 1);
     struct change change = change_of(0);
@@ -225,9 +221,8 @@ static void its_size_includes_the_rests_of_chunks_that_it_cannot_use(void **stat
     memtable_destroy(memtable);
 }
 
-static void only_a_large_one_takes_huge_pages_and_it_gives_all_of_them_back(void **state)
+static void only_a_large_one_takes_huge_pages_and_it_gives_all_of_them_back(void **)
 {
-    (void)state;
     static const uint64_t sizes[] = {LARGE_BYTES - 1, LARGE_BYTES, 2 * (uint64_t)LARGE_BYTES};
     const struct change change = change_of(0);
     for (size_t i = 0; i < 3; i++) {
@@ -247,9 +242,8 @@ static void only_a_large_one_takes_huge_pages_and_it_gives_all_of_them_back(void
     }
 }
 
-static void without_memory_there_is_none(void **state)
+static void without_memory_there_is_none(void **)
 {
-    (void)state;
     const int64_t block_count = memory_blocks();
     for (unsigned nth = 1, has_failed = true; has_failed; nth++) {
         memory_fail(nth, false);

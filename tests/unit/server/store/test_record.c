@@ -134,9 +134,8 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
     }
 }
 
-static void registers_come_back_as_they_were(void **state)
+static void registers_come_back_as_they_were(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static const size_t key_lengths[] = {1, KEY_SORT_RAW_BYTES_MAX, KEY_SORT_RAW_BYTES_MAX + 1, AREG_KEY_BYTES_MAX};
     uint8_t key_bytes[AREG_KEY_BYTES_MAX];
@@ -157,9 +156,8 @@ static void registers_come_back_as_they_were(void **state)
     }
 }
 
-static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **state)
+static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     const struct slice key = slice_borrow("k", 1);
     struct stored_register to;
@@ -184,9 +182,8 @@ static void every_truncation_and_every_flipped_bit_of_a_head_is_noticed(void **s
     slice_unref(&record);
 }
 
-static void a_flipped_bit_of_a_fragment_costs_that_fragment_only(void **state)
+static void a_flipped_bit_of_a_fragment_costs_that_fragment_only(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct stored_register from;
     struct stored_register to;
@@ -199,9 +196,8 @@ static void a_flipped_bit_of_a_fragment_costs_that_fragment_only(void **state)
 }
 
 /** Heads whose seal is right: as a later release, or a bug, might write them. */
-static void impossible_heads_are_refused_although_their_seal_is_right(void **state)
+static void impossible_heads_are_refused_although_their_seal_is_right(void **)
 {
-    (void)state;
     enum { VERSION, ORDER, VALUE, FRAGMENT, FLAGS, LINEAGE, CHANGE_COUNT };
     struct random_source random = test_random();
     const struct slice key = slice_borrow("k", 1);
@@ -238,9 +234,8 @@ static void expect_size(const struct stored_register *from, size_t record_bytes)
     slice_unref(&record);
 }
 
-static void a_register_at_rest_has_a_small_record(void **state)
+static void a_register_at_rest_has_a_small_record(void **)
 {
-    (void)state;
     struct stored_register at_rest = {.confirmed = {100, UINT64_MAX}, .entry_count = 1};
     struct stored_entry *const only = &at_rest.entries[0];
     *only = (struct stored_entry){
@@ -256,9 +251,8 @@ static void a_register_at_rest_has_a_small_record(void **state)
     expect_size(&at_rest, 25);
 }
 
-static void random_bytes_are_refused(void **state)
+static void random_bytes_are_refused(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     for (size_t bytes = 0; bytes < RECORD_SEAL_BYTES; bytes++)
         assert_int_equal(record_unseal(slice_borrow("\0\0\0", bytes), &(struct slice){0}), AREG_ECORRUPT);
@@ -277,9 +271,8 @@ static void random_bytes_are_refused(void **state)
     }
 }
 
-static void extents_come_back_as_they_were(void **state)
+static void extents_come_back_as_they_were(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct extent from[EXTENT_COUNT_MAX];
     struct extent to[EXTENT_COUNT_MAX];
@@ -317,9 +310,8 @@ static enum areg_error head_decode(struct slice head, struct stored_register *to
     return error;
 }
 
-static void the_layout_stays_as_releases_have_stored_it(void **state)
+static void the_layout_stays_as_releases_have_stored_it(void **)
 {
-    (void)state;
     // clang-format off
     const struct slice head = HEAD(
         "\xac"                                   /* the register's shape */
@@ -357,9 +349,8 @@ static void the_layout_stays_as_releases_have_stored_it(void **state)
     assert_true(slice_equal(slice_borrow(record + RECORD_SEAL_BYTES, bytes - RECORD_SEAL_BYTES), head));
 }
 
-static void fields_beyond_their_limits_are_refused(void **state)
+static void fields_beyond_their_limits_are_refused(void **)
 {
-    (void)state;
     /* Each pair has a head at the limit, and one beyond it. */
     const struct slice pairs[][2] = {
         /* a varint of 11 bytes, or without an end */
@@ -409,9 +400,8 @@ static enum areg_error counted_head_decode(size_t key_bytes, unsigned entry_coun
     return head_decode(slice_borrow(head, writer.used_bytes), &found);
 }
 
-static void counts_and_keys_beyond_their_limits_are_refused(void **state)
+static void counts_and_keys_beyond_their_limits_are_refused(void **)
 {
-    (void)state;
     for (unsigned excess = 0; excess < 2; excess++) {
         const enum areg_error expected = excess ? AREG_ECORRUPT : AREG_OK;
         assert_int_equal(counted_head_decode(0, ENTRY_COUNT_MAX + excess, 0), expected);
@@ -421,9 +411,8 @@ static void counts_and_keys_beyond_their_limits_are_refused(void **state)
     }
 }
 
-static void a_fixed_record_with_too_many_entries_is_refused(void **state)
+static void a_fixed_record_with_too_many_entries_is_refused(void **)
 {
-    (void)state;
     static uint8_t head[REGISTER_HEAD_BYTES_MAX];
     struct stored_register found;
     for (unsigned count = ENTRY_COUNT_MAX; count <= ENTRY_COUNT_MAX + 1; count++) {
@@ -440,9 +429,8 @@ static void a_fixed_record_with_too_many_entries_is_refused(void **state)
     }
 }
 
-static void an_entry_that_is_nearly_empty_keeps_its_fields(void **state)
+static void an_entry_that_is_nearly_empty_keeps_its_fields(void **)
 {
-    (void)state;
     for (unsigned field = 0; field < 4; field++) {
         const struct stored_register from = {
             .entry_count = 1,
@@ -456,9 +444,8 @@ static void an_entry_that_is_nearly_empty_keeps_its_fields(void **state)
     }
 }
 
-static void the_largest_head_fits_its_bound_and_comes_back_with_its_handoffs(void **state)
+static void the_largest_head_fits_its_bound_and_comes_back_with_its_handoffs(void **)
 {
-    (void)state;
     static const uint8_t key[AREG_KEY_BYTES_MAX];
     struct random_source random = test_random();
     const uint64_t large = UINT64_MAX - 100;
@@ -487,9 +474,8 @@ static void the_largest_head_fits_its_bound_and_comes_back_with_its_handoffs(voi
     slice_unref(&record);
 }
 
-static void extents_that_are_none_too_many_or_cut_off_are_refused_although_their_seal_is_right(void **state)
+static void extents_that_are_none_too_many_or_cut_off_are_refused_although_their_seal_is_right(void **)
 {
-    (void)state;
     uint8_t record[EXTENTS_RECORD_BYTES_MAX + 12] = {0};
     struct extent extents[EXTENT_COUNT_MAX + 1];
     for (size_t bytes = 0; bytes <= sizeof record - RECORD_SEAL_BYTES; bytes++) {

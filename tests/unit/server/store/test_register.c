@@ -244,9 +244,8 @@ static void run_history(enum bench_kind kind, uint64_t seed)
 
 /* ---------------------------------------------------------------- cases */
 
-static void both_stores_agree_with_a_model_through_random_transactions(void **state)
+static void both_stores_agree_with_a_model_through_random_transactions(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     const uint64_t seed = random_next(&random);
     run_history(BENCH_MEMORY, seed);

@@ -496,9 +496,8 @@ static void the_stored_time_never_goes_back(void **state)
     }
 }
 
-static void a_fragment_that_is_inline_or_damaged_is_not_shared(void **state)
+static void a_fragment_that_is_inline_or_damaged_is_not_shared(void **)
 {
-    (void)state;
     assert_int_equal(store_share_of(&(struct stored_entry){.place = 7}), 7);
     assert_int_equal(store_share_of(&(struct stored_entry){.place = PLACE_INLINE}), 0);
     assert_int_equal(store_share_of(&(struct stored_entry){.place = 7, .entry.flags = ENTRY_DAMAGED}), 0);

@@ -207,9 +207,8 @@ static bool open_with_failure(const char *pattern, unsigned n, int code, const s
 
 /* ---------------------------------------------------------------- starts */
 
-static void any_call_of_the_first_start_may_fail(void **state)
+static void any_call_of_the_first_start_may_fail(void **)
 {
-    (void)state;
     for (unsigned n = 0; open_with_failure("*", n, EIO, OPENING); n++) {
         if (!site.store)
             site_open();
@@ -234,9 +233,8 @@ static void leave_two_generations(void)
 }
 
 /* Unlike EIO, a lack of memory says nothing about the files, so it must never pass for a torn commit. */
-static void any_call_of_a_replay_may_lack_memory(void **state)
+static void any_call_of_a_replay_may_lack_memory(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {
         {"open * direct|fstatfs *|fstatvfs *|fallocate *|lseek *|fstat lock|unlinkat ballast|faccessat *", AREG_OK,
          true},
@@ -256,9 +254,8 @@ static void any_call_of_a_replay_may_lack_memory(void **state)
     expect_working();
 }
 
-static void any_file_may_get_descriptor_0(void **state)
+static void any_file_may_get_descriptor_0(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {{"*", AREG_OK, true}};
     leave_two_generations();
     for (unsigned n = 0; open_with_failure("open *", n, CALL_GETS_DESCRIPTOR_0, outcomes); n++) {
@@ -293,9 +290,8 @@ static void downgrade(void)
     mdb_env_close(env);
 }
 
-static void any_call_of_an_upgrade_may_fail(void **state)
+static void any_call_of_an_upgrade_may_fail(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {
         {"open * direct", AREG_OK, true}, {"mdb_get", AREG_EIO, true}, {"*", AREG_EIO, false}};
     populate();
@@ -317,9 +313,8 @@ static void any_call_of_an_upgrade_may_fail(void **state)
     assert_false(store_was_upgraded(site.store));
 }
 
-static void a_full_disk_at_the_first_log_tells_whether_the_former_release_still_works(void **state)
+static void a_full_disk_at_the_first_log_tells_whether_the_former_release_still_works(void **)
 {
-    (void)state;
     for (unsigned is_upgrade = 0; is_upgrade < 2; is_upgrade++) {
         calls_fail_all("pwrite wal.*", ENOSPC);
         assert_int_equal(try_open(), AREG_EFULL);
@@ -332,9 +327,8 @@ static void a_full_disk_at_the_first_log_tells_whether_the_former_release_still_
     }
 }
 
-static void a_start_flushes_what_a_killed_process_has_left_unless_flushes_are_off(void **state)
+static void a_start_flushes_what_a_killed_process_has_left_unless_flushes_are_off(void **)
 {
-    (void)state;
     leave_two_generations();
     calls_record("fsync *|mdb_env_sync");
     site_open();
@@ -399,9 +393,8 @@ static void run(enum areg_error (*prepare)(void), enum areg_error (*step)(void),
     }
 }
 
-static void any_call_of_a_transaction_may_fail(void **state)
+static void any_call_of_a_transaction_may_fail(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {
         {"fallocate *|fstat *|ftruncate *|mdb_env_get_fd", AREG_OK, true},
         {"fstatvfs *", AREG_EIO, false},
@@ -413,9 +406,8 @@ static void any_call_of_a_transaction_may_fail(void **state)
     run(read_all, read_all, "mdb_txn_renew", ENOMEM, outcomes);
 }
 
-static void any_call_of_a_checkpoint_may_fail(void **state)
+static void any_call_of_a_checkpoint_may_fail(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {
         {"fallocate *|fstat *|ftruncate *|mdb_env_get_fd", AREG_OK, true},
         {"mdb_env_info|mdb_stat", AREG_EIO, false}, /* The commit is made, but its pages are not counted. */
@@ -427,9 +419,8 @@ static void any_call_of_a_checkpoint_may_fail(void **state)
     run(write_next, checkpoint, "mdb_txn_begin", EIO, of_beginnings);
 }
 
-static void a_check_of_the_index_that_lacks_memory_finds_no_damage(void **state)
+static void a_check_of_the_index_that_lacks_memory_finds_no_damage(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {{"mdb_env_get_fd", AREG_EIO, true}, {"*", AREG_ENOMEM, false}};
     static const uint8_t value[40000]; /* with pages of its own */
     struct store_txn *txn;
@@ -440,18 +431,16 @@ static void a_check_of_the_index_that_lacks_memory_finds_no_damage(void **state)
     run(read_all, verify, ALLOCATIONS "|pread *|mdb_*", ENOMEM, outcomes);
 }
 
-static void an_index_that_is_full_for_a_moment_gets_smaller_commits(void **state)
+static void an_index_that_is_full_for_a_moment_gets_smaller_commits(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {{"*", AREG_OK, true}};
     populate();
     run(write_next, checkpoint, "mdb_del|mdb_txn_commit", MDB_MAP_FULL, outcomes);
 }
 
 /* LMDB reports a write that was cut short as EIO. */
-static void a_failed_commit_of_the_index_stops_the_store_unless_the_disk_is_full(void **state)
+static void a_failed_commit_of_the_index_stops_the_store_unless_the_disk_is_full(void **)
 {
-    (void)state;
     static const struct {
         int commit_code;
         int space_code;
@@ -511,9 +500,8 @@ static size_t commits_of_checkpoint(void)
     return index_commit() - before;
 }
 
-static void commits_of_the_index_are_bounded_and_on_a_full_disk_halve_and_then_grow_again(void **state)
+static void commits_of_the_index_are_bounded_and_on_a_full_disk_halve_and_then_grow_again(void **)
 {
-    (void)state;
     site_open();
     const uint32_t count_max = (4 << 20) / ((struct lmdb_store *)site.store)->page_bytes;
     for (uint32_t more = 0; more <= 1; more++) {
@@ -533,9 +521,8 @@ static void commits_of_the_index_are_bounded_and_on_a_full_disk_halve_and_then_g
     assert_int_equal(commits_of_checkpoint(), 4); /* 1, 2, 3 and 4 records */
 }
 
-static void the_replay_repeats_deletions_that_an_interrupted_checkpoint_has_made(void **state)
+static void the_replay_repeats_deletions_that_an_interrupted_checkpoint_has_made(void **)
 {
-    (void)state;
     populate();
     for (unsigned i = 0; i < KEY_COUNT; i++) {
         assert_int_equal(write_next(), AREG_OK);
@@ -549,9 +536,8 @@ static void the_replay_repeats_deletions_that_an_interrupted_checkpoint_has_made
     }
 }
 
-static void an_error_of_the_disk_while_the_log_grows_stops_all_writes(void **state)
+static void an_error_of_the_disk_while_the_log_grows_stops_all_writes(void **)
 {
-    (void)state;
     populate();
     ((struct lmdb_store *)site.store)->wal.end_bytes = WAL_FILE_BYTES_MIN - WAL_BLOCK_BYTES;
     calls_fail("pwrite wal.*", 0, EIO);
@@ -583,9 +569,8 @@ static void expect_marker(const char *words)
     marker_remove();
 }
 
-static void a_bad_page_in_any_call_of_lmdb_leaves_a_marker(void **state)
+static void a_bad_page_in_any_call_of_lmdb_leaves_a_marker(void **)
 {
-    (void)state;
     populate();
     for (unsigned n = 0;; n++) {
         site_renew();
@@ -636,9 +621,8 @@ static int exit_code_with_crash_in(const char *call, bool is_in_map)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-static void a_crash_counts_as_damage_exactly_in_the_calls_that_follow_pages(void **state)
+static void a_crash_counts_as_damage_exactly_in_the_calls_that_follow_pages(void **)
 {
-    (void)state;
     static const char *const calls[] = {"mdb_get",   "mdb_put",        "mdb_txn_commit", "mdb_stat",
                                         "pwritev *", "mdb_cursor_get", "fsync *"};
     populate();
@@ -653,9 +637,8 @@ static void a_crash_counts_as_damage_exactly_in_the_calls_that_follow_pages(void
     }
 }
 
-static void a_crash_in_a_map_counts_as_damage_also_after_many_stores_were_closed(void **state)
+static void a_crash_in_a_map_counts_as_damage_also_after_many_stores_were_closed(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         site_open();
         site_close();
@@ -685,9 +668,8 @@ static void state_rot(void)
     close(open(path, O_WRONLY | O_CREAT, 0600));
 }
 
-static void any_call_of_the_mending_may_fail(void **state)
+static void any_call_of_the_mending_may_fail(void **)
 {
-    (void)state;
     static const struct outcome outcomes[] = {
         {"open directory|open lock|flock *|faccessat *|unlinkat *|fsync *|pwrite *", AREG_EIO, false},
         {"*", AREG_OK, true}};
@@ -726,18 +708,16 @@ static void any_call_of_the_mending_may_fail(void **state)
 
 /* ---------------------------------------------------------------- main */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     site = (struct site){0};
     calls_reset();
     directory_make(site.path);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     calls_calm();
     site_close();
     directory_remove(site.path);

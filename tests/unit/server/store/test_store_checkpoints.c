@@ -201,9 +201,8 @@ static uint64_t bytes_until_checkpoint(uint8_t salt)
 
 /* ---------------------------------------------------------------- when, and what they free */
 
-static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_memory(void **state)
+static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_memory(void **)
 {
-    (void)state;
     open_store(0);
     assert_in_range(bytes_until_checkpoint(0), 2 * MIB, 2 * MIB + MIB / 8);
     write_batches(120, VALUE_BYTES);
@@ -216,24 +215,21 @@ static void a_generation_grows_with_the_index_but_stays_within_its_share_of_the_
     assert_in_range(bytes_until_checkpoint(0), MIB, MIB + MIB / 8);
 }
 
-static void a_store_begins_its_checkpoints_up_to_a_third_earlier_than_others(void **state)
+static void a_store_begins_its_checkpoints_up_to_a_third_earlier_than_others(void **)
 {
-    (void)state;
     open_store(0);
     assert_in_range(bytes_until_checkpoint(UINT8_MAX), 4 * MIB / 3, 4 * MIB / 3 + MIB / 8);
 }
 
-static void near_the_quota_checkpoints_come_early(void **state)
+static void near_the_quota_checkpoints_come_early(void **)
 {
-    (void)state;
     open_store(0);
     store_set_quota(site.store, 8 * (uint64_t)MIB, 0);
     assert_in_range(bytes_until_checkpoint(0), MIB / 4, MIB * 3 / 4);
 }
 
-static void small_commits_cannot_make_the_log_grow_without_limit(void **state)
+static void small_commits_cannot_make_the_log_grow_without_limit(void **)
 {
-    (void)state;
     open_store(4 * (uint64_t)MIB);
     for (uint32_t i = 0; i < 1000; i++) {
         struct store_txn *const txn = begin(STORE_WRITE);
@@ -243,9 +239,8 @@ static void small_commits_cannot_make_the_log_grow_without_limit(void **state)
     }
 }
 
-static void the_space_in_use_is_known_before_the_checkpoint_and_falls_when_values_shrink(void **state)
+static void the_space_in_use_is_known_before_the_checkpoint_and_falls_when_values_shrink(void **)
 {
-    (void)state;
     open_store(0);
     const uint64_t empty_bytes = stats_now().used_bytes;
     write_batches(30, VALUE_BYTES);
@@ -262,9 +257,8 @@ static void the_space_in_use_is_known_before_the_checkpoint_and_falls_when_value
     assert_int_equal(usage.reusable_bytes, site.lmdb->pages_end_bytes - usage.index_bytes);
 }
 
-static void the_index_has_its_headroom_and_room_for_the_log_on_the_disk(void **state)
+static void the_index_has_its_headroom_and_room_for_the_log_on_the_disk(void **)
 {
-    (void)state;
     struct stat status;
     open_store(0);
     if (site.lmdb->traits.cannot_reserve)
@@ -277,9 +271,8 @@ static void the_index_has_its_headroom_and_room_for_the_log_on_the_disk(void **s
     assert_true(status.st_blocks * S_BLKSIZE >= 2 * 35 * BATCH_COUNT * VALUE_BYTES + HEADROOM_BYTES / 2);
 }
 
-static void the_limit_on_file_sizes_leaves_the_headroom_free(void **state)
+static void the_limit_on_file_sizes_leaves_the_headroom_free(void **)
 {
-    (void)state;
     struct rlimit before;
     open_store(0);
     assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
@@ -291,9 +284,8 @@ static void the_limit_on_file_sizes_leaves_the_headroom_free(void **state)
     assert_in_range(stats.free_bytes, 15 * MIB, 16 * MIB);
 }
 
-static void the_last_eighth_of_the_blocks_does_not_count_as_free_space(void **state)
+static void the_last_eighth_of_the_blocks_does_not_count_as_free_space(void **)
 {
-    (void)state;
     enum { BYTES = 4 * BLOCK_BYTES, ALL_BYTES = 4 * BATCH_COUNT * BYTES };
     open_store(0);
     write_batches(4, BYTES);
@@ -318,9 +310,8 @@ static void stall(void)
     assert_int_equal(store_checkpoint(site.store), AREG_EFULL);
 }
 
-static void a_stalled_checkpoint_is_reported_and_bounds_the_memory_until_it_can_go_on(void **state)
+static void a_stalled_checkpoint_is_reported_and_bounds_the_memory_until_it_can_go_on(void **)
 {
-    (void)state;
     open_store(8 * (uint64_t)MIB);
     stall();
     assert_true(stats_now().is_checkpoint_stalled);
@@ -336,9 +327,8 @@ static void a_stalled_checkpoint_is_reported_and_bounds_the_memory_until_it_can_
     assert_int_equal(store_index_verify(site.store), AREG_OK);
 }
 
-static void a_lazy_commit_that_the_log_cannot_take_is_refused(void **state)
+static void a_lazy_commit_that_the_log_cannot_take_is_refused(void **)
 {
-    (void)state;
     open_store(0);
     stall();
     site.is_log_full = true;
@@ -359,9 +349,8 @@ static unsigned kept_generation_count(void)
     return count;
 }
 
-static void a_reader_that_began_during_a_checkpoint_keeps_both_memtables(void **state)
+static void a_reader_that_began_during_a_checkpoint_keeps_both_memtables(void **)
 {
-    (void)state;
     struct stored_register found;
     open_store(0);
     stall();
@@ -385,9 +374,8 @@ static bool count_small(struct slice key, const struct stored_register *found, v
     return true;
 }
 
-static void the_active_memtable_hides_the_frozen_one_and_the_index_also_after_a_restart(void **state)
+static void the_active_memtable_hides_the_frozen_one_and_the_index_also_after_a_restart(void **)
 {
-    (void)state;
     open_store(0);
     write_batches(2, 10);
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
@@ -465,9 +453,8 @@ static void view_change(struct view *view, struct random_source *random)
     *value = 0;
 }
 
-static void gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyond_2_to_the_32_commits(void **state)
+static void gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyond_2_to_the_32_commits(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     open_store(0);
     site.lmdb->commit = UINT32_MAX - 100;
@@ -506,9 +493,8 @@ static void gets_and_seeks_in_any_order_see_the_newest_of_three_layers_also_beyo
 
 /* ---------------------------------------------------------------- the log's files */
 
-static void the_log_keeps_its_space_between_checkpoints_unless_one_is_asked_for(void **state)
+static void the_log_keeps_its_space_between_checkpoints_unless_one_is_asked_for(void **)
 {
-    (void)state;
     open_store(0);
     bytes_until_checkpoint(0);
     assert_in_range(wal_extra_bytes(&site.lmdb->wal), MIB, 2 * MIB);
@@ -523,9 +509,8 @@ static void the_log_keeps_its_space_between_checkpoints_unless_one_is_asked_for(
     }
 }
 
-static void lazy_commits_wait_up_to_256_kib_or_until_a_checkpoint(void **state)
+static void lazy_commits_wait_up_to_256_kib_or_until_a_checkpoint(void **)
 {
-    (void)state;
     open_store(0);
     write_batches(1, 2 * FRAGMENT_INLINE_BYTES_MAX);
     assert_int_equal(store_checkpoint(site.store), AREG_OK);
@@ -567,9 +552,8 @@ static enum pace pace_with(uint64_t limit_bytes)
     return site.wait_count ? WAITS : site.signal_count ? ASKS : GOES_ON;
 }
 
-static void a_writer_asks_for_a_checkpoint_at_the_limit_and_waits_a_quarter_beyond_it(void **state)
+static void a_writer_asks_for_a_checkpoint_at_the_limit_and_waits_a_quarter_beyond_it(void **)
 {
-    (void)state;
     open_store(0);
     log_fill();
     assert_int_equal(pace_with(LOGGED_BYTES + 1), GOES_ON);
@@ -578,9 +562,8 @@ static void a_writer_asks_for_a_checkpoint_at_the_limit_and_waits_a_quarter_beyo
     assert_int_equal(pace_with(LOGGED_BYTES - LOGGED_BYTES / 5), WAITS);
 }
 
-static void a_writer_keeps_pace_with_a_running_checkpoint_but_waits_for_no_stalled_one(void **state)
+static void a_writer_keeps_pace_with_a_running_checkpoint_but_waits_for_no_stalled_one(void **)
 {
-    (void)state;
     open_store(0);
     stall();
     log_fill();
@@ -593,9 +576,8 @@ static void a_writer_keeps_pace_with_a_running_checkpoint_but_waits_for_no_stall
     assert_true(site.lmdb->applied_count == 0 && site.signal_count == 0);
 }
 
-static void a_writer_asks_if_estimates_reach_half_of_the_free_space_and_waits_if_they_exceed_it(void **state)
+static void a_writer_asks_if_estimates_reach_half_of_the_free_space_and_waits_if_they_exceed_it(void **)
 {
-    (void)state;
     open_store(0);
     struct lmdb_store *const store = site.lmdb;
     store->traits.cannot_reserve = true; /* or it would allocate all this */
@@ -615,9 +597,8 @@ static void a_writer_asks_if_estimates_reach_half_of_the_free_space_and_waits_if
     assert_int_equal(pace_with(MIB), WAITS);
 }
 
-static void a_waiting_writer_learns_that_the_checkpoint_has_failed_for_good(void **state)
+static void a_waiting_writer_learns_that_the_checkpoint_has_failed_for_good(void **)
 {
-    (void)state;
     struct store_txn *txn;
     open_store(0);
     log_fill();
@@ -628,9 +609,8 @@ static void a_waiting_writer_learns_that_the_checkpoint_has_failed_for_good(void
     assert_int_equal(site.wait_count, 2);
 }
 
-static void a_commit_asks_for_a_checkpoint_if_it_leaves_little_of_the_quota(void **state)
+static void a_commit_asks_for_a_checkpoint_if_it_leaves_little_of_the_quota(void **)
 {
-    (void)state;
     open_store(0);
     site.lmdb->has_thread = true;
     store_set_quota(site.store, stats_now().used_bytes + (uint64_t)2 * BATCH_COUNT * VALUE_BYTES, 0);
@@ -639,9 +619,8 @@ static void a_commit_asks_for_a_checkpoint_if_it_leaves_little_of_the_quota(void
     assert_in_range(site.lmdb->free_bytes, 1, BATCH_COUNT * VALUE_BYTES);
 }
 
-static void a_log_that_cannot_grow_begins_a_new_generation_in_time(void **state)
+static void a_log_that_cannot_grow_begins_a_new_generation_in_time(void **)
 {
-    (void)state;
     open_store(0);
     site.is_log_full = true;
     for (unsigned has_thread = 0; has_thread < 2; has_thread++) {
@@ -668,9 +647,8 @@ static uint64_t thread_run_for(uint64_t duration_ns)
     return site.store->checkpoint_count - count;
 }
 
-static void the_thread_takes_only_the_signals_of_damage_and_may_fail_to_start(void **state)
+static void the_thread_takes_only_the_signals_of_damage_and_may_fail_to_start(void **)
 {
-    (void)state;
     sigset_t mask;
     open_store(0);
     site.thread_code = EAGAIN;
@@ -684,9 +662,8 @@ static void the_thread_takes_only_the_signals_of_damage_and_may_fail_to_start(vo
     assert_false(sigismember(&mask, SIGTERM));
 }
 
-static void the_thread_wakes_once_a_second_and_empties_the_log_after_ten_idle_ones(void **state)
+static void the_thread_wakes_once_a_second_and_empties_the_log_after_ten_idle_ones(void **)
 {
-    (void)state;
     open_store(0);
     write_batches(25, VALUE_BYTES);
     site.now_ns += 20 * SECOND; /* The time before its start does not count. */
@@ -707,9 +684,8 @@ static void write_until_due(void)
         assert_int_equal(write_batch(i, VALUE_BYTES, store_commit), AREG_OK);
 }
 
-static void the_thread_makes_a_due_checkpoint_at_once_and_retries_a_stalled_one_at_its_ticks(void **state)
+static void the_thread_makes_a_due_checkpoint_at_once_and_retries_a_stalled_one_at_its_ticks(void **)
 {
-    (void)state;
     open_store(MIB);
     site.meanwhile = write_until_due;
     assert_int_equal(thread_run_for(0), 1);
@@ -724,9 +700,8 @@ static void the_thread_makes_a_due_checkpoint_at_once_and_retries_a_stalled_one_
     assert_true(thread_run_for(SECOND) == 0 && site.wait_count == 0);
 }
 
-static void the_thread_completes_a_checkpoint_that_the_last_process_has_begun(void **state)
+static void the_thread_completes_a_checkpoint_that_the_last_process_has_begun(void **)
 {
-    (void)state;
     open_store(0);
     stall();
     store_close(site.store);
@@ -735,9 +710,8 @@ static void the_thread_completes_a_checkpoint_that_the_last_process_has_begun(vo
     assert_int_equal(thread_run_for(0), 1);
 }
 
-static void without_the_thread_the_next_writer_retries_a_stalled_checkpoint(void **state)
+static void without_the_thread_the_next_writer_retries_a_stalled_checkpoint(void **)
 {
-    (void)state;
     open_store(0);
     stall();
     site.is_index_full = false;
@@ -747,17 +721,15 @@ static void without_the_thread_the_next_writer_retries_a_stalled_checkpoint(void
 
 /* ---------------------------------------------------------------- main */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     site = (struct site){.index_file = -1, .refusal_code = ENOSPC, .now_ns = 1000 * SECOND};
     directory_make(site.path);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     site.lmdb->has_thread = false;
     store_close(site.store);
     directory_remove(site.path);

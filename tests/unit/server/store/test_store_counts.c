@@ -317,9 +317,8 @@ static void counts_of_tombstones_have_64_bits_and_never_go_below_zero(void **sta
     store_abort(txn);
 }
 
-static void a_walk_counts_the_tombstones_of_as_many_slots_as_a_host_can_have(void **state)
+static void a_walk_counts_the_tombstones_of_as_many_slots_as_a_host_can_have(void **)
 {
-    (void)state;
     static struct tombstone_counts counts;
     struct stored_register deleted = {0};
     sample_add(&deleted, 1, 0);
@@ -696,9 +695,8 @@ static void feature_use(struct store_txn *txn, enum stored_feature feature)
         put_locked(txn, feature == LOCK ? 0 : 1000, feature != TTL);
 }
 
-static void a_format_rises_with_the_first_use_of_what_earlier_releases_cannot_read_and_never_falls(void **state)
+static void a_format_rises_with_the_first_use_of_what_earlier_releases_cannot_read_and_never_falls(void **)
 {
-    (void)state;
     static const uint32_t formats[] = {[PLAIN_POOL] = 2,  [DECIDED_POOL] = 2, [TRANSACTIONAL_POOL] = 3,
                                        [OBJECT_POOL] = 3, [HANDOFFS] = 4,     [CEILING] = 4,
                                        [TTL] = 2,         [LOCK] = 2,         [LOCKED_TTL] = 4};

@@ -82,9 +82,8 @@ static struct disk_traits probe(void)
     return traits;
 }
 
-static void file_systems_that_copy_on_write_are_known_and_only_btrfs_can_be_told_to_stop(void **state)
+static void file_systems_that_copy_on_write_are_known_and_only_btrfs_can_be_told_to_stop(void **)
 {
-    (void)state;
     static const long magics[] = {EXT4_SUPER_MAGIC, BTRFS_SUPER_MAGIC, ZFS_MAGIC, BCACHEFS_MAGIC, NILFS_SUPER_MAGIC};
     const int flags = FS_COMPR_FL | FS_NOATIME_FL;
     const bool cannot_reserve = probe().cannot_reserve;
@@ -104,9 +103,8 @@ static void file_systems_that_copy_on_write_are_known_and_only_btrfs_can_be_told
     assert_string_equal(calls_recorded(), "ioctl directory");
 }
 
-static void on_a_full_disk_the_probe_keeps_the_result_of_the_last_start(void **state)
+static void on_a_full_disk_the_probe_keeps_the_result_of_the_last_start(void **)
 {
-    (void)state;
     for (unsigned has_ballast = 0; has_ballast < 2; has_ballast++) {
         calls_fail_all("fallocate *", ENOSPC);
         assert_int_equal(probe().cannot_reserve, has_ballast);
@@ -118,9 +116,8 @@ static void on_a_full_disk_the_probe_keeps_the_result_of_the_last_start(void **s
     }
 }
 
-static void the_probe_leaves_no_space_behind_and_bounds_the_unit(void **state)
+static void the_probe_leaves_no_space_behind_and_bounds_the_unit(void **)
 {
-    (void)state;
     struct stat before;
     struct stat after;
     file_write("lock", "123\n");
@@ -135,9 +132,8 @@ static void the_probe_leaves_no_space_behind_and_bounds_the_unit(void **state)
     assert_int_equal(probe().unit_count, IDLE_RUN_BLOCKS_MAX);
 }
 
-static void the_lock_file_has_the_pid_alone_or_on_a_full_disk_none(void **state)
+static void the_lock_file_has_the_pid_alone_or_on_a_full_disk_none(void **)
 {
-    (void)state;
     char pid[32];
     struct directory directory;
     struct directory second;
@@ -157,9 +153,8 @@ static void the_lock_file_has_the_pid_alone_or_on_a_full_disk_none(void **state)
     directory_close(&directory);
 }
 
-static void an_index_that_cannot_be_opened_is_damaged_only_if_the_disk_says_so(void **state)
+static void an_index_that_cannot_be_opened_is_damaged_only_if_the_disk_says_so(void **)
 {
-    (void)state;
     assert_int_equal(try_open(), AREG_OK);
     site_close();
     calls_fail("open data.mdb", 0, EIO);
@@ -205,9 +200,8 @@ static void expect_marked(const struct guard *guard, const char *problem)
     expect_why(end);
 }
 
-static void the_marker_is_durable_and_keeps_the_first_cause_as_far_as_it_is_printable(void **state)
+static void the_marker_is_durable_and_keeps_the_first_cause_as_far_as_it_is_printable(void **)
 {
-    (void)state;
     struct guard guard;
     guard_init(&guard, site.directory, site.path);
     calls_fail("open damaged", 0, CALL_GETS_DESCRIPTOR_0);
@@ -230,9 +224,8 @@ static void the_marker_is_durable_and_keeps_the_first_cause_as_far_as_it_is_prin
     expect_marked(&guard, "the cause was not recorded");
 }
 
-static void a_long_cause_is_cut_to_fit_the_sentence(void **state)
+static void a_long_cause_is_cut_to_fit_the_sentence(void **)
 {
-    (void)state;
     struct guard guard;
     char cause[2 * STORE_WHY_BYTES] = {0};
     guard_init(&guard, site.directory, site.path);
@@ -251,9 +244,8 @@ static off_t ballast_with(uint64_t free_bytes)
     return size_of(BALLAST_NAME);
 }
 
-static void the_ballast_is_filled_from_16_mib_of_free_space_on_and_emptied_below_2_mib(void **state)
+static void the_ballast_is_filled_from_16_mib_of_free_space_on_and_emptied_below_2_mib(void **)
 {
-    (void)state;
     assert_int_equal(ballast_with(1), -1);
     assert_int_equal(ballast_with(16 * MIB - 1), -1);
     calls_fail("fstatvfs *", 0, EIO);
@@ -282,9 +274,8 @@ static void the_ballast_is_filled_from_16_mib_of_free_space_on_and_emptied_below
 
 /* ---------------------------------------------------------------- LMDB's environment */
 
-static void the_map_is_halved_while_the_system_refuses_it_down_to_1_gib(void **state)
+static void the_map_is_halved_while_the_system_refuses_it_down_to_1_gib(void **)
 {
-    (void)state;
     static const int codes[] = {ENOMEM, EINVAL, EOVERFLOW};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
         calls_fail("mdb_env_open", 0, codes[i]);
@@ -299,9 +290,8 @@ static void the_map_is_halved_while_the_system_refuses_it_down_to_1_gib(void **s
     assert_int_equal(strlen(calls_recorded()), 14 * strlen("mdb_env_open, ") - 2);
 }
 
-static void the_codes_of_lmdb_keep_their_meaning(void **state)
+static void the_codes_of_lmdb_keep_their_meaning(void **)
 {
-    (void)state;
     static const int damages[] = {MDB_CORRUPTED,   MDB_PAGE_NOTFOUND, MDB_INVALID,
                                   MDB_CURSOR_FULL, MDB_PAGE_FULL,     MDB_INCOMPATIBLE};
     for (size_t i = 0; i < sizeof damages / sizeof *damages; i++)
@@ -312,9 +302,8 @@ static void the_codes_of_lmdb_keep_their_meaning(void **state)
     assert_int_equal(env_error_of(MDB_PANIC), AREG_EIO);
 }
 
-static void the_stand_in_for_the_lock_file_is_removed_and_is_dispensable(void **state)
+static void the_stand_in_for_the_lock_file_is_removed_and_is_dispensable(void **)
 {
-    (void)state;
     static const char *const calls[] = {"", "open lock.mdb", "fallocate lock.mdb", "symlinkat *"};
     if (access("/dev/shm", W_OK) != 0)
         skip();
@@ -340,9 +329,8 @@ static void the_stand_in_for_the_lock_file_is_removed_and_is_dispensable(void **
     assert_true(size_of("lock.mdb") > 0);
 }
 
-static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib(void **state)
+static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyond_4_gib(void **)
 {
-    (void)state;
     enum { BYTES = (64 << 10) + 1 };
     assert_int_equal(try_open(), AREG_OK);
     MDB_env *const env = site.lmdb->env;
@@ -373,9 +361,8 @@ static void space_is_taken_by_flushed_zeroes_if_there_is_no_fallocate_also_beyon
 }
 
 /* By the wall clock, each of their deadlines would have passed, and the waiting thread would spin. */
-static void the_waits_of_a_store_follow_the_monotonic_clock(void **state)
+static void the_waits_of_a_store_follow_the_monotonic_clock(void **)
 {
-    (void)state;
     assert_int_equal(try_open(), AREG_OK);
     pthread_cond_t *const events[] = {&site.lmdb->wake, &site.lmdb->progress};
     pthread_mutex_lock(&site.lmdb->writer_lock);
@@ -410,9 +397,8 @@ static void rot_and_delete(void)
     register_change(NULL);
 }
 
-static void a_check_that_began_before_a_corrupt_record_was_deleted_leaves_the_sums_void(void **state)
+static void a_check_that_began_before_a_corrupt_record_was_deleted_leaves_the_sums_void(void **)
 {
-    (void)state;
     static const struct stored_register empty = {.trimmed = {1, 1}};
     assert_int_equal(try_open(), AREG_OK);
     register_change(&empty);
@@ -458,9 +444,8 @@ static void blocks_return(struct fragment_file *file)
     calls_calm();
 }
 
-static void the_end_is_cut_off_only_if_the_new_headroom_is_there_or_cannot_exist(void **state)
+static void the_end_is_cut_off_only_if_the_new_headroom_is_there_or_cannot_exist(void **)
 {
-    (void)state;
     static const struct {
         const char *call;
         unsigned skipped_count; /* the punch */
@@ -487,9 +472,8 @@ static void the_end_is_cut_off_only_if_the_new_headroom_is_there_or_cannot_exist
     }
 }
 
-static void without_reservations_spare_blocks_stand_in_for_the_headroom(void **state)
+static void without_reservations_spare_blocks_stand_in_for_the_headroom(void **)
 {
-    (void)state;
     struct fragment_file *const file = fragments_open(true);
     blocks_leave(file, (struct extent){0, 2 * RUN_BLOCKS});
     blocks_return(file);
@@ -499,9 +483,8 @@ static void without_reservations_spare_blocks_stand_in_for_the_headroom(void **s
     fragment_file_close(file);
 }
 
-static void the_headroom_is_renewed_when_a_quarter_is_used_and_a_part_of_it_counts(void **state)
+static void the_headroom_is_renewed_when_a_quarter_is_used_and_a_part_of_it_counts(void **)
 {
-    (void)state;
     struct fragment_file *const file = fragments_open(false);
     assert_int_equal(fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, 0, MIB), 0);
     calls_fail_all("fallocate *|fstat *", ENOSPC);
@@ -521,9 +504,8 @@ static void the_headroom_is_renewed_when_a_quarter_is_used_and_a_part_of_it_coun
     fragment_file_close(file);
 }
 
-static void a_file_system_that_cannot_show_holes_is_taken_to_have_none(void **state)
+static void a_file_system_that_cannot_show_holes_is_taken_to_have_none(void **)
 {
-    (void)state;
     file_write("fragments", "x");
     const int descriptor = openat(site.directory, "fragments", O_WRONLY);
     assert_int_equal(ftruncate(descriptor, 5 * GIB + 1), 0);
@@ -538,9 +520,8 @@ static void a_file_system_that_cannot_show_holes_is_taken_to_have_none(void **st
     }
 }
 
-static void a_write_of_scattered_blocks_that_fails_anywhere_frees_them_all(void **state)
+static void a_write_of_scattered_blocks_that_fails_anywhere_frees_them_all(void **)
 {
-    (void)state;
     static const uint8_t bytes[2 * BLOCK_BYTES];
     static const struct {
         const char *call;
@@ -586,17 +567,15 @@ static struct usage usage_now(enum store_mode mode)
     return usage;
 }
 
-static void a_writer_renews_the_headroom_of_the_fragments(void **state)
+static void a_writer_renews_the_headroom_of_the_fragments(void **)
 {
-    (void)state;
     assert_int_equal(try_open(), AREG_OK);
     assert_int_equal(usage_now(STORE_WRITE).block_headroom_bytes,
                      site.lmdb->traits.cannot_reserve ? 0 : HEADROOM_BYTES);
 }
 
-static void the_figures_of_a_huge_store_add_up(void **state)
+static void the_figures_of_a_huge_store_add_up(void **)
 {
-    (void)state;
     assert_int_equal(try_open(), AREG_OK);
     struct lmdb_store *const store = site.lmdb;
     store->pages_bytes = 10 * GIB;
@@ -630,9 +609,8 @@ static void the_figures_of_a_huge_store_add_up(void **state)
     assert_int_equal(usage_now(STORE_READ).index_bytes, 0);
 }
 
-static void a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full(void **state)
+static void a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full(void **)
 {
-    (void)state;
     struct store_txn *txn;
     struct usage usage;
     assert_int_equal(try_open(), AREG_OK);
@@ -660,9 +638,8 @@ static void a_disk_is_asked_in_each_transaction_unless_it_is_far_from_full(void 
     assert_true(usage_now(STORE_READ).disk_free_bytes > MIB * GIB);
 }
 
-static void the_estimate_of_a_record_follows_the_layout_of_a_page(void **state)
+static void the_estimate_of_a_record_follows_the_layout_of_a_page(void **)
 {
-    (void)state;
     static const struct lmdb_store store = {.page_bytes = 4096};
     static const int64_t cases[][2] = {{0, 20}, {2026, 2914}, {2027, 31 + 4096}, {4080, 31 + 4096}, {4081, 31 + 8192}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -671,9 +648,8 @@ static void the_estimate_of_a_record_follows_the_layout_of_a_page(void **state)
     }
 }
 
-static void the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts(void **state)
+static void the_writer_counts_the_growth_of_what_it_commits_and_not_of_what_it_aborts(void **)
 {
-    (void)state;
     static const struct {
         size_t value_bytes;
         bool is_committed;
@@ -714,9 +690,8 @@ static uint64_t excess_for(uint64_t growth_bytes)
     return site.lmdb->allocated_bytes - 5 * GIB;
 }
 
-static void the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps(void **state)
+static void the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps(void **)
 {
-    (void)state;
     assert_int_equal(try_open(), AREG_OK);
     site.lmdb->traits.cannot_reserve = false;
     site.lmdb->pages_bytes = site.lmdb->pages_end_bytes = 5 * GIB;
@@ -738,9 +713,8 @@ static void the_headroom_of_a_huge_index_follows_the_memtable_in_large_steps(voi
 
 /* ---------------------------------------------------------------- main */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     site = (struct site){0};
     calls_reset();
     directory_make(site.path);
@@ -748,9 +722,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     calls_calm();
     calls_fail_all("fallocate *", ENOSPC); /* for the figures that cases have made up */
     site_close();

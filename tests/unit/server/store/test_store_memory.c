@@ -56,9 +56,8 @@ static uint32_t entry_count(struct store *store)
 
 /* ---------------------------------------------------------------- cases */
 
-static void a_crash_takes_what_was_not_committed(void **state)
+static void a_crash_takes_what_was_not_committed(void **)
 {
-    (void)state;
     struct store *const store = open_store(true);
     assert_int_equal(write(store, 1, 10), AREG_OK);
     struct store_txn *const txn = begin(store, STORE_WRITE);
@@ -69,9 +68,8 @@ static void a_crash_takes_what_was_not_committed(void **state)
     store_close(store);
 }
 
-static void without_sync_a_crash_takes_what_was_committed_since(void **state)
+static void without_sync_a_crash_takes_what_was_committed_since(void **)
 {
-    (void)state;
     struct store *const store = open_store(false);
     assert_int_equal(write(store, 1, 10), AREG_OK);
     assert_int_equal(store_checkpoint(store), AREG_OK);
@@ -83,9 +81,8 @@ static void without_sync_a_crash_takes_what_was_committed_since(void **state)
     store_close(store);
 }
 
-static void a_full_disk_fails_one_commit_and_the_store_goes_on(void **state)
+static void a_full_disk_fails_one_commit_and_the_store_goes_on(void **)
 {
-    (void)state;
     struct store *const store = open_store(true);
     store_memory_fail_commit(store, (struct store_fault){.commits_before = 2, .error = AREG_EFULL});
     assert_int_equal(write(store, 1, 10), AREG_OK);
@@ -97,9 +94,8 @@ static void a_full_disk_fails_one_commit_and_the_store_goes_on(void **state)
     store_close(store);
 }
 
-static void after_a_failed_disk_nothing_works_until_the_restart(void **state)
+static void after_a_failed_disk_nothing_works_until_the_restart(void **)
 {
-    (void)state;
     for (int is_committed = 0; is_committed < 2; is_committed++) {
         struct store *const store = open_store(true);
         struct store_txn *txn;
@@ -114,9 +110,8 @@ static void after_a_failed_disk_nothing_works_until_the_restart(void **state)
     }
 }
 
-static void any_rotten_bit_of_a_fragment_is_noticed_and_only_there(void **state)
+static void any_rotten_bit_of_a_fragment_is_noticed_and_only_there(void **)
 {
-    (void)state;
     static const uint32_t sizes[] = {1, 100, 2048, 2049, 20000};
     struct random_source random = test_random();
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
@@ -160,9 +155,8 @@ static struct slice stored_bytes(struct store_txn *txn, const struct stored_entr
     return fragment->place == PLACE_INLINE ? fragment->payload : raw_get(txn, raw_fragment_key(fragment->place));
 }
 
-static void rot_flips_the_chosen_bit_of_the_chosen_fragment_or_handoff(void **state)
+static void rot_flips_the_chosen_bit_of_the_chosen_fragment_or_handoff(void **)
 {
-    (void)state;
     const uint64_t bit_index = 5 * GIB + 3;
     struct stored_register before = {0};
     struct stored_register after;
@@ -198,9 +192,8 @@ static void rot_flips_the_chosen_bit_of_the_chosen_fragment_or_handoff(void **st
     store_close(store);
 }
 
-static void rot_of_a_record_always_hits_its_head(void **state)
+static void rot_of_a_record_always_hits_its_head(void **)
 {
-    (void)state;
     for (uint64_t bit_index = 0; bit_index < 2000; bit_index += 97) {
         struct stored_register found;
         struct store *const store = open_store(true);
@@ -216,9 +209,8 @@ static void rot_of_a_record_always_hits_its_head(void **state)
     }
 }
 
-static void the_space_in_use_is_that_of_keys_and_values_and_counts_against_the_quota(void **state)
+static void the_space_in_use_is_that_of_keys_and_values_and_counts_against_the_quota(void **)
 {
-    (void)state;
     struct store *store;
     assert_int_equal(store_memory_open(&store, &(struct store_options){.quota_bytes = 1000, .sync = true}), AREG_OK);
     struct store_txn *txn = begin(store, STORE_WRITE);
@@ -243,9 +235,8 @@ static void the_space_in_use_is_that_of_keys_and_values_and_counts_against_the_q
 
 enum change_kind { SMALL_REGISTER, TOMBSTONE, LARGE_REGISTER, VALUE_PUT, VALUE_DELETED, TIME_KEPT, CHANGE_KIND_COUNT };
 
-static void a_lazy_commit_waits_only_if_it_changes_nothing_but_records_of_registers(void **state)
+static void a_lazy_commit_waits_only_if_it_changes_nothing_but_records_of_registers(void **)
 {
-    (void)state;
     static const uint32_t sizes[] = {[SMALL_REGISTER] = 1, [TOMBSTONE] = 0, [LARGE_REGISTER] = SAMPLE_OUTSIDE_BYTES};
     for (enum change_kind kind = 0; kind < CHANGE_KIND_COUNT; kind++) {
         struct store *const store = open_store(true);
@@ -345,9 +336,8 @@ static void random_commit(struct random_source *random, struct store *store, str
     }
 }
 
-static void a_crash_at_any_time_keeps_all_durable_commits_and_none_that_failed(void **state)
+static void a_crash_at_any_time_keeps_all_durable_commits_and_none_that_failed(void **)
 {
-    (void)state;
     static struct outcomes outcomes = {.count = 1};
     struct random_source random = test_random();
     struct store *const store = open_store(true);
@@ -366,9 +356,8 @@ static void a_crash_at_any_time_keeps_all_durable_commits_and_none_that_failed(v
     store_close(store);
 }
 
-static void only_commits_that_succeed_get_a_number(void **state)
+static void only_commits_that_succeed_get_a_number(void **)
 {
-    (void)state;
     struct store *const store = open_store(true);
     struct store_txn *const before = begin(store, STORE_READ);
     assert_int_equal(write(store, 1, 10), AREG_OK);
@@ -411,9 +400,8 @@ enum areg_error __wrap_wal_replay_run(struct wal_replay *replay)
 }
 
 /* The simulator relies on this to crash hosts in each phase. */
-static void every_twelve_commits_a_checkpoint_begins_writes_a_part_and_ends(void **state)
+static void every_twelve_commits_a_checkpoint_begins_writes_a_part_and_ends(void **)
 {
-    (void)state;
     for (uint64_t count = 0; count <= 36; count++) {
         struct store *const store = open_store(true);
         for (uint64_t z = 1; z <= count; z++) {
@@ -431,9 +419,8 @@ static void every_twelve_commits_a_checkpoint_begins_writes_a_part_and_ends(void
     }
 }
 
-static void a_power_cut_leaves_a_part_of_its_commit_in_the_log(void **state)
+static void a_power_cut_leaves_a_part_of_its_commit_in_the_log(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         const bool sync = i & 1;
         const bool has_change = i & 2;
@@ -453,9 +440,8 @@ static void a_power_cut_leaves_a_part_of_its_commit_in_the_log(void **state)
     }
 }
 
-static void a_torn_commit_lacks_the_chosen_sectors_and_has_one_wrong_byte(void **state)
+static void a_torn_commit_lacks_the_chosen_sectors_and_has_one_wrong_byte(void **)
 {
-    (void)state;
     enum { SECTOR_BYTES = 512, USED_BYTES = 4 * SECTOR_BYTES, RANDOM = 0x1 | 0x2 << 4 | 0x3 << 6 | 0x3 << 8 };
     static uint8_t value[USED_BYTES];
     struct memory_log log = {0};
@@ -474,9 +460,8 @@ static void a_torn_commit_lacks_the_chosen_sectors_and_has_one_wrong_byte(void *
     memory_log_fini(&log);
 }
 
-static void without_sync_only_a_checkpoint_makes_anything_durable(void **state)
+static void without_sync_only_a_checkpoint_makes_anything_durable(void **)
 {
-    (void)state;
     struct store *const store = open_store(false);
     struct store_txn *const txn = begin(store, STORE_WRITE);
     sample_put_one(txn, 1, "key", SAMPLE_OUTSIDE_BYTES);

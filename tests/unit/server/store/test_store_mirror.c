@@ -294,9 +294,8 @@ static void an_index_beyond_4_gib_is_checked_watched_and_mended(void **state)
     store_close(store);
 }
 
-static void records_of_small_kinds_with_short_keys_have_mirrors(void **state)
+static void records_of_small_kinds_with_short_keys_have_mirrors(void **)
 {
-    (void)state;
     uint8_t key[MIRROR_KEY_BYTES_MAX + 1] = {' ' - 1};
     for (size_t bytes = 0; bytes <= sizeof key; bytes++)
         assert_int_equal(mirror_is_wanted(slice_borrow(key, bytes)), bytes > 0 && bytes < sizeof key);
@@ -538,9 +537,8 @@ static void a_corrupt_register_that_shares_a_sum_with_a_record_keeps_it_from_pro
     assert_int_equal(mend(*state), 0);
 }
 
-static void the_samples_are_the_oldest_the_newest_and_the_last_of_the_intact_large_fragments(void **state)
+static void the_samples_are_the_oldest_the_newest_and_the_last_of_the_intact_large_fragments(void **)
 {
-    (void)state;
     const uint64_t base = UINT64_C(1) << 32;
     const struct stored_register found = {.entry_count = 4,
                                           .handoff_count = 3,
@@ -556,9 +554,8 @@ static void the_samples_are_the_oldest_the_newest_and_the_last_of_the_intact_lar
     assert_int_equal(samples.at[INDEX_SAMPLE_LAST].place, base + 6);
 }
 
-static void the_sums_and_the_position_keep_their_stored_form(void **state)
+static void the_sums_and_the_position_keep_their_stored_form(void **)
 {
-    (void)state;
     uint8_t record[INDEX_POSITION_RECORD_BYTES];
     index_position_encode(&(struct index_position){UINT64_C(1) << 56, UINT64_C(2) << 56, true}, record);
     assert_memory_equal(record, sealed(BYTES("\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\1")).at, sizeof record);

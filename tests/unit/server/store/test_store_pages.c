@@ -206,9 +206,8 @@ static const char *file_check(int file)
 
 /* ---------------------------------------------------------------- cases */
 
-static void an_intact_file_passes_also_beyond_4_gib_and_beyond_2_to_the_32_pages(void **state)
+static void an_intact_file_passes_also_beyond_4_gib_and_beyond_2_to_the_32_pages(void **)
 {
-    (void)state;
     static const size_t gap_counts[] = {0, (size_t)1 << 20, (size_t)1 << 32};
     for (size_t i = 0; i < sizeof gap_counts / sizeof *gap_counts; i++) {
         gap_count = gap_counts[i];
@@ -217,9 +216,8 @@ static void an_intact_file_passes_also_beyond_4_gib_and_beyond_2_to_the_32_pages
     }
 }
 
-static void each_field_of_each_meta_page_is_checked(void **state)
+static void each_field_of_each_meta_page_is_checked(void **)
 {
-    (void)state;
     static const uint32_t bad_sizes[] = {PAGE_BYTES / 2, PAGE_BYTES * 3, 64 << 10};
     for (unsigned i = OLDER; i <= NEWER; i++) {
         const char *const problem = i == OLDER ? "meta page 0 is invalid" : "meta page 1 is invalid";
@@ -249,9 +247,8 @@ static void each_field_of_each_meta_page_is_checked(void **state)
     EXPECT(error_name(AREG_EVERSION));
 }
 
-static void the_numbers_of_the_commits_must_be_those_in_their_lists_of_free_pages(void **state)
+static void the_numbers_of_the_commits_must_be_those_in_their_lists_of_free_pages(void **)
 {
-    (void)state;
     older->commit += 2;
     newer->commit += 2;
     EXPECT("a meta page has a wrong commit number");
@@ -264,9 +261,8 @@ static void the_numbers_of_the_commits_must_be_those_in_their_lists_of_free_page
     EXPECT("it refers to page 11, which does not exist");
 }
 
-static void only_free_pages_may_lie_beyond_the_end_of_the_file(void **state)
+static void only_free_pages_may_lie_beyond_the_end_of_the_file(void **)
 {
-    (void)state;
     enum { LAST_MAX = PAGE_COUNT + PAGE_COUNT * (PAGE_BYTES / sizeof(size_t)) };
     newer->last_page++;
     list_begin();
@@ -288,9 +284,8 @@ static void only_free_pages_may_lie_beyond_the_end_of_the_file(void **state)
     EXPECT("the file is empty");
 }
 
-static void a_record_of_free_pages_has_a_commit_a_count_and_descending_numbers(void **state)
+static void a_record_of_free_pages_has_a_commit_a_count_and_descending_numbers(void **)
 {
-    (void)state;
     const char *const invalid = "the list of free pages has an invalid record";
     node_at(LIST, 0)->key[0] = 0;
     EXPECT(invalid);
@@ -314,9 +309,8 @@ static void a_record_of_free_pages_has_a_commit_a_count_and_descending_numbers(v
     EXPECT("the keys of page 5 are out of order");
 }
 
-static void commits_are_ordered_as_numbers_and_their_tree_may_have_a_branch_with_one_child(void **state)
+static void commits_are_ordered_as_numbers_and_their_tree_may_have_a_branch_with_one_child(void **)
 {
-    (void)state;
     older->commit = 256;
     newer->commit = 257;
     list_begin();
@@ -332,9 +326,8 @@ static void commits_are_ordered_as_numbers_and_their_tree_may_have_a_branch_with
     EXPECT("page 2 has an invalid layout");
 }
 
-static void each_page_has_one_use(void **state)
+static void each_page_has_one_use(void **)
 {
-    (void)state;
     root_make("m", LEFT);
     EXPECT("page 3 is used twice");
     root_make("m", FREED);
@@ -354,9 +347,8 @@ static void each_page_has_one_use(void **state)
     EXPECT("page 10 is used twice");
 }
 
-static void a_tree_must_match_its_description(void **state)
+static void a_tree_must_match_its_description(void **)
 {
-    (void)state;
     size_t *const counts[] = {&newer->main.branch_count, &newer->main.leaf_count, &newer->main.overflow_count,
                               &newer->main.record_count};
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
@@ -379,9 +371,8 @@ static void a_tree_must_match_its_description(void **state)
     EXPECT("");
 }
 
-static void each_field_of_the_header_of_a_page_is_checked(void **state)
+static void each_field_of_the_header_of_a_page_is_checked(void **)
 {
-    (void)state;
     const char *const invalid = "page 3 has an invalid header";
     struct head *const head = &image[LEFT].head;
     head->number++;
@@ -408,9 +399,8 @@ static void each_field_of_the_header_of_a_page_is_checked(void **state)
     EXPECT("the record in page 9 is larger than the file");
 }
 
-static void the_nodes_fill_the_end_of_their_page_exactly(void **state)
+static void the_nodes_fill_the_end_of_their_page_exactly(void **)
 {
-    (void)state;
     static const uint8_t zeroes[PAGE_BYTES];
     const char *const invalid = "page 3 has an invalid layout";
     struct head *const head = &image[LEFT].head;
@@ -436,9 +426,8 @@ static void the_nodes_fill_the_end_of_their_page_exactly(void **state)
     EXPECT(invalid);
 }
 
-static void keys_rise_and_only_the_first_after_a_separator_may_equal_it(void **state)
+static void keys_rise_and_only_the_first_after_a_separator_may_equal_it(void **)
 {
-    (void)state;
     uint8_t key[KEY_BYTES_MAX + 1];
     memset(key, 'b', sizeof key);
     left_make(text("a"), slice_borrow(key, KEY_BYTES_MAX));
@@ -459,9 +448,8 @@ static void keys_rise_and_only_the_first_after_a_separator_may_equal_it(void **s
     EXPECT("abmz");
 }
 
-static void only_the_main_tree_has_other_trees_as_records(void **state)
+static void only_the_main_tree_has_other_trees_as_records(void **)
 {
-    (void)state;
     const struct pages_tree tree = {0};
     node_add(LEFT, text("c"), slice_borrow(&tree, sizeof tree))->kind = NODE_TREE;
     newer->main.record_count++;
@@ -475,9 +463,8 @@ static void only_the_main_tree_has_other_trees_as_records(void **state)
     EXPECT("page 5 has a record of an unknown kind");
 }
 
-static void a_withdrawn_commit_leaves_the_last_one_in_both_meta_pages(void **state)
+static void a_withdrawn_commit_leaves_the_last_one_in_both_meta_pages(void **)
 {
-    (void)state;
     older->main.root = FREED; /* as after a failure of commit 8 */
     node_at(OLD_LIST, 0)->key[0] = 8;
     const int file = file_make();
@@ -489,9 +476,8 @@ static void a_withdrawn_commit_leaves_the_last_one_in_both_meta_pages(void **sta
     assert_string_equal(file_check(file), "the file is empty");
 }
 
-static void a_file_is_blank_only_before_its_first_commit(void **state)
+static void a_file_is_blank_only_before_its_first_commit(void **)
 {
-    (void)state;
     const off_t page_bytes = getpagesize() < 32768 ? getpagesize() : 32768;
     const int file = memfd_create("data.mdb", MFD_CLOEXEC);
     assert_true(pages_are_blank(file));
@@ -510,9 +496,8 @@ static void a_file_is_blank_only_before_its_first_commit(void **state)
     assert_false(pages_are_blank(file));
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     gap_count = 0;
     image_make();
     return 0;

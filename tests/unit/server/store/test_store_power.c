@@ -60,7 +60,7 @@ static void promise(struct story *story)
 static enum areg_error put(struct store_txn *txn, uint32_t slot, uint32_t key, uint64_t z, uint32_t bytes)
 {
     /* Only aligned memory can be written directly. */
-    static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t aligned[2 * STREAMED];
+    static alignas(DIRECT_ALIGNMENT_BYTES) uint8_t aligned[2 * STREAMED];
     struct stored_register now = {.entry_count = 1, .entries = {entry_make((struct tag){z, key}, bytes)}};
     struct slice *const payload = &now.entries[0].payload;
     CHECK(payload->at && bytes <= sizeof aligned);
@@ -419,10 +419,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-#define STORY(name)                                                                                                    \
-    {                                                                                                                  \
-        "no promised commit is lost: " #name, name, set_up, tear_down, NULL                                            \
-    }
+#define STORY(name) {"no promised commit is lost: " #name, name, set_up, tear_down, NULL}
 
 int main(void)
 {

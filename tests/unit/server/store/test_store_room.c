@@ -51,9 +51,8 @@ static void expect_free(struct store_txn *txn, uint64_t bytes, enum store_limit 
     expect_most(store_has_room, txn, bytes);
 }
 
-static void the_free_space_is_the_least_that_disk_quota_and_file_size_leave(void **state)
+static void the_free_space_is_the_least_that_disk_quota_and_file_size_leave(void **)
 {
-    (void)state;
     struct room room;
     struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB};
     expect_free(begin(&room, 0, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_DISK);
@@ -70,9 +69,8 @@ static void the_free_space_is_the_least_that_disk_quota_and_file_size_leave(void
     expect_free(begin(&room, 0, 30 * MIB, usage), 27 * MIB, STORE_LIMIT_FILE_SIZE);
 }
 
-static void on_a_full_disk_each_file_keeps_half_of_its_headroom(void **state)
+static void on_a_full_disk_each_file_keeps_half_of_its_headroom(void **)
 {
-    (void)state;
     struct room room;
     struct usage usage = {.reusable_bytes = 50 * MIB,
                           .spare_page_bytes = 2 * MIB,
@@ -87,9 +85,8 @@ static void on_a_full_disk_each_file_keeps_half_of_its_headroom(void **state)
     assert_false(store_has_room(&room.txn, 0));
 }
 
-static void an_empty_value_needs_some_quota_but_may_use_the_reserve(void **state)
+static void an_empty_value_needs_some_quota_but_may_use_the_reserve(void **)
 {
-    (void)state;
     struct room room;
     const struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB};
     assert_false(store_has_room(begin(&room, 50 * MIB, 0, usage), 0));
@@ -97,9 +94,8 @@ static void an_empty_value_needs_some_quota_but_may_use_the_reserve(void **state
     assert_true(store_has_room(begin(&room, 0, 200 * MIB, usage), 0));
 }
 
-static void a_write_that_may_exceed_the_quota_leaves_a_quarter_of_the_headroom(void **state)
+static void a_write_that_may_exceed_the_quota_leaves_a_quarter_of_the_headroom(void **)
 {
-    (void)state;
     struct room room;
     struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 10 * MIB, .block_headroom_bytes = 4 * MIB};
     expect_most(store_has_disk_room, begin(&room, MIB, 100 * MIB, usage), 13 * MIB);
@@ -110,9 +106,8 @@ static void a_write_that_may_exceed_the_quota_leaves_a_quarter_of_the_headroom(v
     assert_false(store_has_disk_room(begin(&room, 0, 0, (struct usage){.spare_page_bytes = MIB - 1}), 0));
 }
 
-static void a_compaction_ignores_the_space_in_use_and_half_of_the_reserve(void **state)
+static void a_compaction_ignores_the_space_in_use_and_half_of_the_reserve(void **)
 {
-    (void)state;
     struct room room;
     const struct usage usage = {.used_bytes = 500 * MIB, .disk_free_bytes = 30 * MIB};
     expect_most(store_has_room_to_compact, begin(&room, 100 * MIB, 40 * MIB, usage), 10 * MIB);
@@ -129,9 +124,8 @@ static void expect_room(struct store_txn *txn, uint64_t fragment_bytes, enum sto
                      expected == STORE_ROOM_FREE ? expected : STORE_ROOM_NONE);
 }
 
-static void a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_within_the_margin(void **state)
+static void a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_within_the_margin(void **)
 {
-    (void)state;
     struct room room;
     for (unsigned i = 0; i < 4; i++) {
         const uint64_t used_bytes = i % 2 ? 80 * MIB : 8 * MIB;
@@ -148,9 +142,8 @@ static void a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_wi
     }
 }
 
-static void a_replacement_needs_room_on_the_disk_unless_it_fits_its_record(void **state)
+static void a_replacement_needs_room_on_the_disk_unless_it_fits_its_record(void **)
 {
-    (void)state;
     struct room room;
     begin(&room, 0, 0, (struct usage){.disk_free_bytes = 1, .free_block_bytes = 20, .block_headroom_bytes = MIB});
     expect_room(&room.txn, MIB + 21, STORE_ROOM_TO_REPLACE);
@@ -160,9 +153,8 @@ static void a_replacement_needs_room_on_the_disk_unless_it_fits_its_record(void 
     expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX + 1, STORE_ROOM_NONE);
 }
 
-static void free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_record(void **state)
+static void free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_record(void **)
 {
-    (void)state;
     struct room room;
     struct usage usage = {.disk_free_bytes = 100 * MIB, .reusable_bytes = 9 * MIB, .free_page_bytes = 9 * MIB};
     expect_most(store_has_room, begin(&room, 0, 100 * MIB, usage), FRAGMENT_INLINE_BYTES_MAX);
@@ -172,9 +164,8 @@ static void free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_r
     expect_most(store_has_room, begin(&room, 0, 98 * MIB, usage), 3 * MIB);
 }
 
-static void a_disk_whose_space_is_unknown_has_no_room(void **state)
+static void a_disk_whose_space_is_unknown_has_no_room(void **)
 {
-    (void)state;
     struct room room;
     struct store_txn *const txn = begin(&room, 0, 0, (struct usage){.disk_free_bytes = PLENTY});
     room.error = AREG_EIO;
@@ -182,9 +173,8 @@ static void a_disk_whose_space_is_unknown_has_no_room(void **state)
     expect_room(txn, 1, STORE_ROOM_NONE);
 }
 
-static void space_beyond_4_gib_counts_in_full(void **state)
+static void space_beyond_4_gib_counts_in_full(void **)
 {
-    (void)state;
     struct room room;
     struct usage usage = {.used_bytes = 50 * GIB, .disk_free_bytes = 101 * GIB};
     expect_free(begin(&room, 0, 30 * GIB, usage), 71 * GIB, STORE_LIMIT_DISK);
@@ -203,18 +193,16 @@ static void space_beyond_4_gib_counts_in_full(void **state)
     expect_free(begin(&room, 0, 0, usage), 14 * GIB - 2 * MIB, STORE_LIMIT_DISK);
 }
 
-static void of_equal_limits_the_quota_is_named_first_and_the_file_size_last(void **state)
+static void of_equal_limits_the_quota_is_named_first_and_the_file_size_last(void **)
 {
-    (void)state;
     struct room room;
     const struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB, .growth_bytes = 70 * MIB};
     expect_free(begin(&room, 120 * MIB, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_QUOTA);
     expect_free(begin(&room, 120 * MIB + 1, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_DISK);
 }
 
-static void the_figures_are_those_of_the_backend(void **state)
+static void the_figures_are_those_of_the_backend(void **)
 {
-    (void)state;
     struct room room;
     struct store_stats stats;
     struct usage usage = {.used_bytes = 7 * GIB, .index_bytes = 5 * GIB, .file_bytes = 9 * GIB};

@@ -246,9 +246,8 @@ static struct disk_traits probe(void)
 
 /* ---------------------------------------------------------------- large units */
 
-static void the_unit_is_found_in_a_new_and_in_a_used_directory(void **state)
+static void the_unit_is_found_in_a_new_and_in_a_used_directory(void **)
 {
-    (void)state;
     const struct disk_traits real = probe();
     for (unsigned is_used = 0; is_used < 2; is_used++) {
         const off_t lock_bytes = size_of("lock");
@@ -285,27 +284,23 @@ static void delete_every_second_value(enum restart restart)
     store_close(store);
 }
 
-static void values_that_are_smaller_than_a_unit_leave_room_when_they_are_deleted(void **state)
+static void values_that_are_smaller_than_a_unit_leave_room_when_they_are_deleted(void **)
 {
-    (void)state;
     delete_every_second_value(RESTART_NONE);
 }
 
-static void that_room_is_there_after_a_restart(void **state)
+static void that_room_is_there_after_a_restart(void **)
 {
-    (void)state;
     delete_every_second_value(RESTART_AFTERWARDS);
 }
 
-static void holes_that_are_smaller_than_a_unit_count_as_room_after_an_upgrade(void **state)
+static void holes_that_are_smaller_than_a_unit_count_as_room_after_an_upgrade(void **)
 {
-    (void)state;
     delete_every_second_value(RESTART_AS_UPGRADE);
 }
 
-static void whole_units_return_to_the_file_system_and_are_counted_when_they_are_used_again(void **state)
+static void whole_units_return_to_the_file_system_and_are_counted_when_they_are_used_again(void **)
 {
-    (void)state;
     imitate_zfs(64);
     struct store *const store = open_store();
     const struct fragment_file *const file = &((struct lmdb_store *)store)->fragments;
@@ -325,9 +320,8 @@ static void whole_units_return_to_the_file_system_and_are_counted_when_they_are_
 
 /* ---------------------------------------------------------------- copy on write */
 
-static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **state)
+static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **)
 {
-    (void)state;
     imitate_zfs(32);
     struct store *const store = open_store();
     delete_every(store, 1, fill(store, 1, 400, 2000)); /* Nor do the free pages of the index, for large values. */
@@ -338,9 +332,8 @@ static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **s
     store_close(store);
 }
 
-static void deletes_and_starts_work_after_another_program_has_filled_a_disk_that_copies_on_write(void **state)
+static void deletes_and_starts_work_after_another_program_has_filled_a_disk_that_copies_on_write(void **)
 {
-    (void)state;
     imitate_zfs(32);
     struct store *store = open_store();
     const uint32_t count = fill(store, 1, 400, 2000);
@@ -360,9 +353,8 @@ static void deletes_and_starts_work_after_another_program_has_filled_a_disk_that
     store_close(store);
 }
 
-static void the_ballast_cannot_be_compressed_and_goes_when_the_directory_is_moved(void **state)
+static void the_ballast_cannot_be_compressed_and_goes_when_the_directory_is_moved(void **)
 {
-    (void)state;
     uint8_t block[BLOCK_BYTES];
     bool is_seen[256] = {0};
     unsigned seen_count = 0;
@@ -383,9 +375,8 @@ static void the_ballast_cannot_be_compressed_and_goes_when_the_directory_is_move
     assert_int_equal(size_of(BALLAST_NAME) >= 0, needs_ballast);
 }
 
-static void on_zfs_no_file_of_the_disk_is_mapped_for_writing(void **state)
+static void on_zfs_no_file_of_the_disk_is_mapped_for_writing(void **)
 {
-    (void)state;
     if (access("/dev/shm", W_OK) != 0)
         skip();
     imitated.magic = ZFS_MAGIC;
@@ -396,9 +387,8 @@ static void on_zfs_no_file_of_the_disk_is_mapped_for_writing(void **state)
 
 /* ---------------------------------------------------------------- large pages */
 
-static void with_large_pages_a_checkpoint_copies_no_more_than_with_small_ones(void **state)
+static void with_large_pages_a_checkpoint_copies_no_more_than_with_small_ones(void **)
 {
-    (void)state;
     imitated.page_bytes = 64 << 10;
     struct store *const store = open_store();
     assert_int_equal(((struct lmdb_store *)store)->page_bytes, 32 << 10);
@@ -409,9 +399,8 @@ static void with_large_pages_a_checkpoint_copies_no_more_than_with_small_ones(vo
     store_close(store);
 }
 
-static void with_large_pages_the_estimates_follow_the_directory_and_not_the_system(void **state)
+static void with_large_pages_the_estimates_follow_the_directory_and_not_the_system(void **)
 {
-    (void)state;
     imitated.page_bytes = 32 << 10;
     store_close(open_store());
     imitated.page_bytes = 0;
@@ -429,17 +418,15 @@ static void with_large_pages_the_estimates_follow_the_directory_and_not_the_syst
 
 /* ---------------------------------------------------------------- main */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     imitated = (struct system){0};
     directory_make(imitated.path);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     directory_remove(imitated.path);
     imitated = (struct system){0};
     return 0;

@@ -66,9 +66,8 @@ static void change(struct random_source *random, struct treap *map, struct model
     memset(room, model->values[index], model->values[index]);
 }
 
-static void snapshots_stay_as_they_are_whatever_is_done_to_the_map(void **state)
+static void snapshots_stay_as_they_are_whatever_is_done_to_the_map(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     struct treap map = {0};
     struct model model = {{0}};
@@ -101,9 +100,8 @@ static uint64_t depth_of(struct treap map, struct slice key)
     return comparison_count;
 }
 
-static void its_form_is_flat_and_depends_on_its_keys_alone(void **state)
+static void its_form_is_flat_and_depends_on_its_keys_alone(void **)
 {
-    (void)state;
     enum { COUNT = 1000, STEP = 3 };
     uint8_t at[2];
     struct slice value;
@@ -125,9 +123,8 @@ static void its_form_is_flat_and_depends_on_its_keys_alone(void **state)
     assert_false(treap_get(thinned, key_of(0, at), &value));
 }
 
-static void a_change_without_memory_leaves_the_map_and_its_snapshot_as_they_were(void **state)
+static void a_change_without_memory_leaves_the_map_and_its_snapshot_as_they_were(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     const int64_t block_count = memory_blocks();
     struct treap map = {0};

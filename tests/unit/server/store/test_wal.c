@@ -82,9 +82,8 @@ static void expect_size(unsigned index, uint64_t bytes)
 
 /* ---------------------------------------------------------------- writing */
 
-static void a_commit_is_one_direct_write_and_one_flush_and_an_empty_one_is_none(void **state)
+static void a_commit_is_one_direct_write_and_one_flush_and_an_empty_one_is_none(void **)
 {
-    (void)state;
     calls_record(WRITES);
     commit("a", 10);
     assert_int_equal(wal_commit(&site.wal), AREG_OK);
@@ -97,9 +96,8 @@ static void a_commit_is_one_direct_write_and_one_flush_and_an_empty_one_is_none(
     expect_replay("abc");
 }
 
-static void a_write_goes_on_after_an_interruption_a_short_write_or_a_refusal_of_direct_writes(void **state)
+static void a_write_goes_on_after_an_interruption_a_short_write_or_a_refusal_of_direct_writes(void **)
 {
-    (void)state;
     static const struct {
         int code;
         const char *calls; /* of this commit and the next */
@@ -126,9 +124,8 @@ static void a_write_goes_on_after_an_interruption_a_short_write_or_a_refusal_of_
     assert_int_equal(wal_commit(&site.wal), AREG_EIO);
 }
 
-static void a_failed_commit_is_erased_if_it_was_begun_and_can_be_repeated(void **state)
+static void a_failed_commit_is_erased_if_it_was_begun_and_can_be_repeated(void **)
 {
-    (void)state;
     static const struct {
         const char *call;
         int code;
@@ -154,9 +151,8 @@ static void a_failed_commit_is_erased_if_it_was_begun_and_can_be_repeated(void *
     expect_replay("a");
 }
 
-static void a_failed_commit_that_cannot_be_erased_is_an_error_of_the_disk(void **state)
+static void a_failed_commit_that_cannot_be_erased_is_an_error_of_the_disk(void **)
 {
-    (void)state;
     add("a", 10);
     calls_fail_all("fsync *", ENOSPC);
     assert_int_equal(wal_commit(&site.wal), AREG_EIO);
@@ -166,9 +162,8 @@ static void a_failed_commit_that_cannot_be_erased_is_an_error_of_the_disk(void *
     assert_int_equal(wal_commit(&site.wal), AREG_EIO);
 }
 
-static void a_rotation_that_fails_leaves_neither_copy_of_its_opening(void **state)
+static void a_rotation_that_fails_leaves_neither_copy_of_its_opening(void **)
 {
-    (void)state;
     calls_fail("fsync wal.0", 0, ENOSPC);
     assert_int_equal(wal_rotate(&site.wal), AREG_EFULL);
     calls_calm();
@@ -176,9 +171,8 @@ static void a_rotation_that_fails_leaves_neither_copy_of_its_opening(void **stat
     expect_replay("a");
 }
 
-static void changes_survive_a_lack_of_memory_and_only_a_large_buffer_is_freed(void **state)
+static void changes_survive_a_lack_of_memory_and_only_a_large_buffer_is_freed(void **)
 {
-    (void)state;
     const struct change large = change_of("x", MIB);
     add("a", 10);
     calls_fail("aligned_alloc", 0, ENOMEM);
@@ -197,9 +191,8 @@ static void changes_survive_a_lack_of_memory_and_only_a_large_buffer_is_freed(vo
     expect_replay("abcd");
 }
 
-static void a_body_may_have_its_limit_but_no_byte_more(void **state)
+static void a_body_may_have_its_limit_but_no_byte_more(void **)
 {
-    (void)state;
     const struct change empty = change_of("a", 0);
     const size_t most_bytes = WAL_BODY_BYTES_MAX - wal_change_bytes(&empty);
     const size_t sizes[] = {most_bytes, most_bytes + 1, 4 * GIB};
@@ -212,9 +205,8 @@ static void a_body_may_have_its_limit_but_no_byte_more(void **state)
 
 /* ---------------------------------------------------------------- sizes */
 
-static void a_file_grows_in_steps_before_a_commit_needs_it_and_the_spare_shrinks(void **state)
+static void a_file_grows_in_steps_before_a_commit_needs_it_and_the_spare_shrinks(void **)
 {
-    (void)state;
     const uint64_t room_bytes = WAL_FILE_BYTES_MIN - WAL_OPENING_BYTES - WAL_HEAD_BYTES;
     assert_true(wal_has_room(&site.wal, room_bytes) && !wal_has_room(&site.wal, room_bytes + 1));
     assert_int_equal(wal_grow(&site.wal, room_bytes), AREG_OK);
@@ -241,9 +233,8 @@ static void a_file_grows_in_steps_before_a_commit_needs_it_and_the_spare_shrinks
     expect_size(1, MIB);
 }
 
-static void a_file_that_cannot_grow_keeps_its_size(void **state)
+static void a_file_that_cannot_grow_keeps_its_size(void **)
 {
-    (void)state;
     add("a", MIB);
     for (unsigned n = 0; n < 5; n++) { /* four writes and a flush */
         calls_fail("pwrite *|fsync *", n, ENOSPC);
@@ -258,9 +249,8 @@ static void a_file_that_cannot_grow_keeps_its_size(void **state)
     assert_int_equal(wal_commit(&site.wal), AREG_EIO);
 }
 
-static void a_file_may_be_larger_than_4_gib(void **state)
+static void a_file_may_be_larger_than_4_gib(void **)
 {
-    (void)state;
     struct wal other;
     struct wal_head head;
     uint8_t block[WAL_HEAD_BYTES];
@@ -283,9 +273,8 @@ static void a_file_may_be_larger_than_4_gib(void **state)
     wal_fini(&other);
 }
 
-static void a_start_tells_a_damaged_file_from_a_failure_of_the_system(void **state)
+static void a_start_tells_a_damaged_file_from_a_failure_of_the_system(void **)
 {
-    (void)state;
     static const struct {
         const char *call;
         int code;
@@ -308,9 +297,8 @@ static void a_start_tells_a_damaged_file_from_a_failure_of_the_system(void **sta
     }
 }
 
-static void each_new_log_has_a_salt_of_its_own(void **state)
+static void each_new_log_has_a_salt_of_its_own(void **)
 {
-    (void)state;
     const uint64_t salt = site.wal.salt;
     commit("a", 10);
     wal_fini(&site.wal);
@@ -322,9 +310,8 @@ static void each_new_log_has_a_salt_of_its_own(void **state)
 
 /* ---------------------------------------------------------------- the format */
 
-static void a_head_keeps_all_bits_of_its_fields_and_zeroes_fill_the_commit(void **state)
+static void a_head_keeps_all_bits_of_its_fields_and_zeroes_fill_the_commit(void **)
 {
-    (void)state;
     static const uint8_t zeroes[WAL_BLOCK_BYTES - WAL_HEAD_BYTES];
     uint8_t blocks[WAL_OPENING_BYTES];
     const struct wal_head head = {.salt = 5 * GIB, .generation = 6 * GIB, .number = 7 * GIB, .file_bytes = 8 * GIB};
@@ -367,9 +354,8 @@ static bool is_well_formed(const struct copy *copies, unsigned count)
     return is_decoded;
 }
 
-static void a_change_needs_a_table_and_a_key_and_one_of_the_host_needs_its_second_copy(void **state)
+static void a_change_needs_a_table_and_a_key_and_one_of_the_host_needs_its_second_copy(void **)
 {
-    (void)state;
     const struct copy of_host = {TABLE_HOST, 1, 5};
     assert_true(is_well_formed(&(struct copy){TABLE_COUNT - 1, TABLE_KEY_BYTES_MAX, 0}, 1));
     assert_false(is_well_formed(&(struct copy){TABLE_COUNT, 1, 0}, 1));
@@ -383,9 +369,8 @@ static void a_change_needs_a_table_and_a_key_and_one_of_the_host_needs_its_secon
     assert_false(is_well_formed((struct copy[]){of_host, {TABLE_HOST | 0x80, 1, 0}}, 2));
 }
 
-static void damage_counts_as_that_of_a_frame_up_to_the_end_of_the_seal(void **state)
+static void damage_counts_as_that_of_a_frame_up_to_the_end_of_the_seal(void **)
 {
-    (void)state;
     enum { VALUE_BYTES = 10 };
     uint8_t block[WAL_BLOCK_BYTES];
     uint8_t *const body = block + WAL_HEAD_BYTES;
@@ -407,9 +392,8 @@ static void damage_counts_as_that_of_a_frame_up_to_the_end_of_the_seal(void **st
 
 /* ---------------------------------------------------------------- main */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     calls_reset();
     directory_make(site.path);
     site.directory = open(site.path, O_RDONLY | O_DIRECTORY);
@@ -417,9 +401,8 @@ static int set_up(void **state)
     return wal_create(&site.wal, site.directory) != AREG_OK;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     calls_calm();
     wal_fini(&site.wal);
     close(site.directory);

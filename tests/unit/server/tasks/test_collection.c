@@ -117,9 +117,8 @@ static enum areg_error collect_as_client(const char *name)
     return error;
 }
 
-static void a_rescue_that_begins_stops_the_collection_of_a_host_and_of_a_client(void **state)
+static void a_rescue_that_begins_stops_the_collection_of_a_host_and_of_a_client(void **)
 {
-    (void)state;
     for (unsigned is_host = 0; is_host <= 1; is_host++)
         for (unsigned count = 0; count <= NAME_COUNT; count++) {
             fake = (struct fake){.hold_after = count};
@@ -132,9 +131,8 @@ static void a_rescue_that_begins_stops_the_collection_of_a_host_and_of_a_client(
     assert_int_equal(fake.deleted_count, 0);
 }
 
-static void a_hold_that_cannot_be_read_counts_as_one(void **state)
+static void a_hold_that_cannot_be_read_counts_as_one(void **)
 {
-    (void)state;
     static const enum areg_error errors[] = {AREG_EUNAVAIL, AREG_ECORRUPT};
     for (unsigned is_host = 0; is_host <= 1; is_host++)
         for (unsigned i = 0; i < 2; i++) {
@@ -144,9 +142,8 @@ static void a_hold_that_cannot_be_read_counts_as_one(void **state)
         }
 }
 
-static void only_the_collection_of_the_whole_pool_ends_a_hold(void **state)
+static void only_the_collection_of_the_whole_pool_ends_a_hold(void **)
 {
-    (void)state;
     fake = (struct fake){.hold_after = NAME_COUNT, .has_hold = true};
     assert_int_equal(collect_as_client("b"), AREG_OK);
     assert_true(fake.has_hold && fake.deleted_count == 1);

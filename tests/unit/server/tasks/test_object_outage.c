@@ -94,9 +94,8 @@ static void add_task(enum task_id id, const struct task_type *type)
 }
 
 /* The host is the first member of all shards. The dead pool has the first slots. */
-static int open_host(void **state)
+static int open_host(void **)
 {
-    (void)state;
     world_open("repl:1", "0");
     host = (struct host){.now_ns = 1, .map.pool_count = POOL_COUNT};
     assert_int_equal(store_memory_open(&host.shared.store, &(struct store_options){.path = ""}), AREG_OK);
@@ -115,9 +114,8 @@ static int open_host(void **state)
     return 0;
 }
 
-static int close_host(void **state)
+static int close_host(void **)
 {
-    (void)state;
     for (struct task **task = host.tasks; task < host.tasks + TASK_COUNT; task++) {
         while (*task && task_next_effect(*task))
             task_drop_effect(*task);
@@ -147,9 +145,8 @@ static unsigned run(struct task *task)
     return host.served_count;
 }
 
-static void each_scrub_sweeps_a_pool_beside_one_that_is_down(void **state)
+static void each_scrub_sweeps_a_pool_beside_one_that_is_down(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         host.tasks[TASK_SWEEPER]->is_asked = true;
         assert_true(run(host.tasks[TASK_SWEEPER]) >= SHARD_COUNT);
@@ -177,9 +174,8 @@ static void add_due_names(unsigned pool, unsigned count)
     assert_int_equal(store_commit(txn), AREG_OK);
 }
 
-static void due_names_are_collected_beside_a_pool_that_is_down(void **state)
+static void due_names_are_collected_beside_a_pool_that_is_down(void **)
 {
-    (void)state;
     enum { NAME_COUNT = 100 };
     add_due_names(DEAD, 2000);
     assert_int_equal(run(host.tasks[TASK_COLLECTOR]), 0);

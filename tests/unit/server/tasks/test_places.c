@@ -19,9 +19,8 @@ static unsigned fill(struct place_list *list, const struct map *map, uint32_t fi
     return list->count - former_count;
 }
 
-static void a_shard_leaves_places_to_the_others_of_its_pool(void **state)
+static void a_shard_leaves_places_to_the_others_of_its_pool(void **)
 {
-    (void)state;
     struct place_list list = {0};
     assert_int_equal(fill(&list, NULL, 0, 1), SHARED_COUNT / 2);
     assert_in_range(fill(&list, NULL, 1, 1), SHARED_COUNT / 8, SHARED_COUNT / 4);
@@ -29,9 +28,8 @@ static void a_shard_leaves_places_to_the_others_of_its_pool(void **state)
     assert_int_equal(fill(&list, NULL, 1, 1), 1);
 }
 
-static void each_pool_gets_a_place_however_many_others_are_stuck(void **state)
+static void each_pool_gets_a_place_however_many_others_are_stuck(void **)
 {
-    (void)state;
     struct place_list list = {0};
     assert_int_equal(fill(&list, NULL, 0, 256), SHARED_COUNT * 2 / 3);
     for (uint32_t pool = 1; pool < PLACES_OWN_COUNT; pool++)
@@ -39,9 +37,8 @@ static void each_pool_gets_a_place_however_many_others_are_stuck(void **state)
     assert_true(list.count <= SHARED_COUNT + PLACES_OWN_COUNT);
 }
 
-static void the_pools_of_a_cluster_file_count_apart(void **state)
+static void the_pools_of_a_cluster_file_count_apart(void **)
 {
-    (void)state;
     static struct map map = {.pool_count = 2};
     map.pools[0].pool.shard_count = map.pools[1].pool.shard_first = map.pools[1].pool.shard_count = 256;
     struct place_list list = {0};

@@ -13,9 +13,8 @@
 
 /* ---------------------------------------------------------------- others were faster */
 
-static void what_is_finished_by_others_is_given_up(void **state)
+static void what_is_finished_by_others_is_given_up(void **)
 {
-    (void)state;
     for (unsigned are_gone = 0; are_gone <= 1; are_gone++) {
         open_worker("repl:3", "repl:3");
         hold(300, 10);
@@ -63,9 +62,8 @@ static uint32_t add_paused_job(struct store_txn *txn, unsigned number)
     return its_slot;
 }
 
-static void a_low_rate_limit_ends_with_its_last_job(void **state)
+static void a_low_rate_limit_ends_with_its_last_job(void **)
 {
-    (void)state;
     char text[16];
     open_worker("repl:3", "repl:3");
     struct store_txn *txn = begin(STORE_WRITE);
@@ -82,9 +80,8 @@ static void a_low_rate_limit_ends_with_its_last_job(void **state)
     close_worker();
 }
 
-static void jobs_that_are_done_make_room_for_others(void **state)
+static void jobs_that_are_done_make_room_for_others(void **)
 {
-    (void)state;
     enum { MORE = 70 };
     open_worker("repl:3", "repl:3");
     hold(20, 10);
@@ -105,9 +102,8 @@ static void jobs_that_are_done_make_room_for_others(void **state)
     close_worker();
 }
 
-static void a_job_that_is_gone_is_forgotten(void **state)
+static void a_job_that_is_gone_is_forgotten(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(300, 10);
     give(UINT32_MAX, false, 2000);
@@ -143,9 +139,8 @@ static void open_genesis_host(unsigned host_index)
     load();
 }
 
-static void a_host_registers_with_a_majority_of_the_others(void **state)
+static void a_host_registers_with_a_majority_of_the_others(void **)
 {
-    (void)state;
     open_genesis_host(1);
     struct request note;
     struct config_id refused;
@@ -171,9 +166,8 @@ static void a_host_registers_with_a_majority_of_the_others(void **state)
 }
 
 /* The writer would ignore the note, and wake the tasks, for ever. */
-static void the_note_is_repeated_until_the_configuration_is_retired(void **state)
+static void the_note_is_repeated_until_the_configuration_is_retired(void **)
 {
-    (void)state;
     open_genesis_host(1);
     struct request note;
     for (unsigned i = 0; i < 2; i++) {
@@ -191,9 +185,8 @@ static void the_note_is_repeated_until_the_configuration_is_retired(void **state
     close_worker();
 }
 
-static void one_that_others_know_under_another_incarnation_is_refused(void **state)
+static void one_that_others_know_under_another_incarnation_is_refused(void **)
 {
-    (void)state;
     open_genesis_host(1);
     struct request note;
     struct config_id refused;
@@ -209,9 +202,8 @@ static void one_that_others_know_under_another_incarnation_is_refused(void **sta
     close_worker();
 }
 
-static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **state)
+static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **)
 {
-    (void)state;
     open_genesis_host(1);
     struct request note;
     struct config_id refused;
@@ -231,9 +223,8 @@ static void one_whose_key_is_refused_registers_when_the_key_is_listed(void **sta
 }
 
 /* The host has lost its disk, and its configuration is retired. Clients that have missed this may still ask it. */
-static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **state)
+static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **)
 {
-    (void)state;
     open_genesis_host(1);
     struct request note;
     world.hosts[3].is_silent = world.hosts[4].is_silent = true;
@@ -255,9 +246,8 @@ static void one_that_comes_after_the_end_tells_its_host_and_stays_silent(void **
 
 /* ---------------------------------------------------------------- the poll */
 
-static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(void **state)
+static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(void **)
 {
-    (void)state;
     open_genesis_host(1);
     records = true;
     run_for(3000 * MS);
@@ -272,9 +262,8 @@ static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(vo
     close_worker();
 }
 
-static void a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map(void **state)
+static void a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map(void **)
 {
-    (void)state;
     open_genesis_host(1);
     records = true;
     struct map *first = map_of_genesis(&world.cluster);
@@ -298,9 +287,8 @@ static void a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map
     own_map = NULL;
 }
 
-static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(void **state)
+static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         const bool is_same = i == 1;
         struct config_id refused;

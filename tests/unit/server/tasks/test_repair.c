@@ -11,17 +11,15 @@
 
 static struct slice value;
 
-static int open_world(void **state)
+static int open_world(void **)
 {
-    (void)state;
     value = value_of(1, 100);
     world_open_pool((struct pool){.kind = POOL_TRANSACTIONAL, .delta = 8}, "repl:3", "012");
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     world_close();
     slice_unref(&value);
     return 0;
@@ -39,18 +37,16 @@ static enum areg_error complete(uint32_t shard)
     return world.done.error;
 }
 
-static void the_stat_is_for_the_shard_of_the_repair_whatever_the_cluster_file_gives_the_key(void **state)
+static void the_stat_is_for_the_shard_of_the_repair_whatever_the_cluster_file_gives_the_key(void **)
 {
-    (void)state;
     enum { SHARD_OF_A_LATER_POOL = 4096 };
     assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "k"), AREG_OK);
     assert_int_equal(complete(0), AREG_OK);
     assert_int_not_equal(complete(SHARD_OF_A_LATER_POOL), AREG_OK);
 }
 
-static void the_stat_does_not_wait_for_a_transaction(void **state)
+static void the_stat_does_not_wait_for_a_transaction(void **)
 {
-    (void)state;
     const struct client_op lock = {.kind = CLIENT_PUT,
                                    .access = {.value = value,
                                               .is_conditional = true,
@@ -61,9 +57,8 @@ static void the_stat_does_not_wait_for_a_transaction(void **state)
     assert_int_equal(complete(0), AREG_OK);
 }
 
-static void the_surveys_of_a_host_take_turns_after_a_long_page(void **state)
+static void the_surveys_of_a_host_take_turns_after_a_long_page(void **)
 {
-    (void)state;
     const struct post post = {.code = code_plain(3, 1), .descriptor = world.descriptors[0]};
     const uint64_t begin_ns = world.now_ns;
     struct survey_pace pace = {0};

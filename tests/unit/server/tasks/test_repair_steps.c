@@ -35,9 +35,8 @@ static struct {
     char story[16 * STEP_COUNT_MAX];
 } run;
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     if (is_open) {
         repair_fini(&repair);
         world_close();
@@ -195,9 +194,8 @@ static bool is_no_put(unsigned host_index, const struct request *request)
 
 /* ---------------------------------------------------------------- the value */
 
-static void a_host_covers_the_tags_that_it_lists_or_needs_no_more(void **state)
+static void a_host_covers_the_tags_that_it_lists_or_needs_no_more(void **)
 {
-    (void)state;
     static struct stored_register held = {.entry_count = 1, .entries[0].entry.tag = {8, 1}};
     static const struct {
         const char *code;
@@ -218,9 +216,8 @@ static void a_host_covers_the_tags_that_it_lists_or_needs_no_more(void **state)
     }
 }
 
-static void a_missing_or_damaged_fragment_is_fetched_and_stored_once(void **state)
+static void a_missing_or_damaged_fragment_is_fetched_and_stored_once(void **)
 {
-    (void)state;
     static const struct {
         const char *code, *others;
         uint64_t bytes;
@@ -242,9 +239,8 @@ static void a_missing_or_damaged_fragment_is_fetched_and_stored_once(void **stat
     }
 }
 
-static void a_full_host_fetches_no_missing_value_but_takes_a_tombstone(void **state)
+static void a_full_host_fetches_no_missing_value_but_takes_a_tombstone(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("1234", 1);
     leave_room(FRAGMENT_BYTES - 1);
@@ -268,9 +264,8 @@ static bool host_0_misses_puts(unsigned host_index, const struct request *reques
     return host_index != 0 || is_no_put(host_index, request);
 }
 
-static void a_directory_stores_a_location_and_needs_no_room_for_the_value(void **state)
+static void a_directory_stores_a_location_and_needs_no_room_for_the_value(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ldr:3,3");
     world.on_request = host_0_misses_puts;
     assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = values[1]}, "k"), AREG_OK);
@@ -280,9 +275,8 @@ static void a_directory_stores_a_location_and_needs_no_room_for_the_value(void *
     assert_true(tag_equal(record()->entries[0].entry.tag, tag) && repair.stored_bytes < VALUE_BYTES);
 }
 
-static void a_decided_value_is_stored_only_after_a_stat_has_completed_it(void **state)
+static void a_decided_value_is_stored_only_after_a_stat_has_completed_it(void **)
 {
-    (void)state;
     for (enum pool_kind kind = POOL_PLAIN; kind <= POOL_DECIDED; kind++) {
         open_world(kind, "rs:5,3");
         hold("123", 1);
@@ -306,9 +300,8 @@ static void host_0_gets_value_1(void)
     hold("0", 1);
 }
 
-static void a_repair_follows_what_happens_between_its_steps(void **state)
+static void a_repair_follows_what_happens_between_its_steps(void **)
 {
-    (void)state;
     for (unsigned is_replaced = 0; is_replaced <= 1; is_replaced++) {
         open_world(POOL_PLAIN, "rs:5,3");
         hold("1234", 1);
@@ -318,9 +311,8 @@ static void a_repair_follows_what_happens_between_its_steps(void **state)
     }
 }
 
-static void a_host_that_has_confirmed_a_later_tag_stores_no_earlier_one(void **state)
+static void a_host_that_has_confirmed_a_later_tag_stores_no_earlier_one(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("1234", 1);
     hold("0", 2);
@@ -335,9 +327,8 @@ static void silence_two(void)
     world.hosts[3].is_silent = world.hosts[4].is_silent = true;
 }
 
-static void without_a_quorum_a_repair_ends_after_10_s_and_the_time_for_a_slow_link(void **state)
+static void without_a_quorum_a_repair_ends_after_10_s_and_the_time_for_a_slow_link(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     struct slice large = value_of(9, 160 << 10);
     world_hold(0, "1234", "k", tag_of(1), large);
@@ -349,9 +340,8 @@ static void without_a_quorum_a_repair_ends_after_10_s_and_the_time_for_a_slow_li
     assert_int_equal(world.now_ns - run.step_ns, 10 * SECOND);
 }
 
-static void a_repair_waits_for_room_in_the_engine(void **state)
+static void a_repair_waits_for_room_in_the_engine(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     while (client_room(world.client) > 0)
         world_submit((struct client_op){.kind = CLIENT_STAT}, "other");
@@ -359,9 +349,8 @@ static void a_repair_waits_for_room_in_the_engine(void **state)
     assert_true(!repair_submit(&repair, world.client, world.now_ns) && repair.state == REPAIR_DUE);
 }
 
-static void a_repair_whose_note_is_lost_ends_after_5_s(void **state)
+static void a_repair_whose_note_is_lost_ends_after_5_s(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("1234", 1);
     run.loses_notes = true;
@@ -375,9 +364,8 @@ static void a_repair_whose_note_is_lost_ends_after_5_s(void **state)
     EXPECT(LACK_DAMAGED, "look, unmark");
 }
 
-static void a_corrupt_record_is_not_replaced(void **state)
+static void a_corrupt_record_is_not_replaced(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("01234", 1);
     world_corrupt(0, "0", "k");
@@ -389,9 +377,8 @@ static void mark_the_other_entry(void)
     mark(run.step_count % 5 == 3 ? 1 : 2);
 }
 
-static void a_repair_ends_although_new_marks_keep_coming(void **state)
+static void a_repair_ends_although_new_marks_keep_coming(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("01234", 1);
     hold("01234", 2);
@@ -402,9 +389,8 @@ static void a_repair_ends_although_new_marks_keep_coming(void **state)
     assert_int_equal(run.step_count, 5 * MEMBER_COUNT_MAX / 2);
 }
 
-static void a_lost_value_is_no_longer_lost_if_a_pending_successor_has_one_as_new(void **state)
+static void a_lost_value_is_no_longer_lost_if_a_pending_successor_has_one_as_new(void **)
 {
-    (void)state;
     static const struct {
         const char *holders; /* in the successor, where host 7 is silent; NULL: there is none */
         uint64_t z;
@@ -428,9 +414,8 @@ static void a_lost_value_is_no_longer_lost_if_a_pending_successor_has_one_as_new
     }
 }
 
-static void a_register_without_records_is_lost_unless_the_successor_shows_a_value(void **state)
+static void a_register_without_records_is_lost_unless_the_successor_shows_a_value(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "repl:3");
     hold("012", 2);
     world_corrupt(0, "012", "k");
@@ -444,9 +429,8 @@ static void a_register_without_records_is_lost_unless_the_successor_shows_a_valu
 
 /* ---------------------------------------------------------------- other entries */
 
-static void newer_entries_are_rebuilt_too_since_their_writes_may_complete(void **state)
+static void newer_entries_are_rebuilt_too_since_their_writes_may_complete(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:7,3");
     hold("0123456", 1);
     hold("0123", 2);
@@ -477,9 +461,8 @@ static void the_write_reaches_host_2(void)
     hold("2", 2);
 }
 
-static void a_newer_entry_loses_its_mark_only_if_all_members_twice_list_too_few_fragments(void **state)
+static void a_newer_entry_loses_its_mark_only_if_all_members_twice_list_too_few_fragments(void **)
 {
-    (void)state;
     open_abandoned("01");
     EXPECT(LACK_NOTHING, "look, look, wait, look, look, unmark");
     expect_stored(0, 0);
@@ -499,9 +482,8 @@ static void a_newer_entry_loses_its_mark_only_if_all_members_twice_list_too_few_
     }
 }
 
-static void an_older_entry_keeps_its_mark_until_the_value_is_known_to_be_complete(void **state)
+static void an_older_entry_keeps_its_mark_until_the_value_is_known_to_be_complete(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     hold("01234", 1);
     hold("012", 2);
@@ -520,9 +502,8 @@ static void note_as_confirmed(uint64_t z)
     world_request(0, 0, (struct request){.kind = MESSAGE_HAND_BACK, .key = KEY, .hand_back.tag = tag_of(z)});
 }
 
-static void an_older_entry_counts_from_the_confirmed_one_up(void **state)
+static void an_older_entry_counts_from_the_confirmed_one_up(void **)
 {
-    (void)state;
     for (uint64_t confirmed_z = 1; confirmed_z <= 2; confirmed_z++) {
         open_world(POOL_PLAIN, "rs:5,3");
         hold("01234", 1);
@@ -537,9 +518,8 @@ static void an_older_entry_counts_from_the_confirmed_one_up(void **state)
     }
 }
 
-static void a_full_host_removes_an_old_mark_and_still_misses_the_value(void **state)
+static void a_full_host_removes_an_old_mark_and_still_misses_the_value(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "rs:5,3");
     struct slice small = value_of(9, 3);
     world_hold(0, "01234", "k", tag_of(1), small);
@@ -563,9 +543,8 @@ static void hold_with_handoffs(uint64_t z, bool is_hollow)
         world_hold_handoff(0, "012", "k", tag_of(z), values[z], position);
 }
 
-static void a_holder_confirms_a_complete_value_and_drops_the_handoffs_of_members_that_list_it(void **state)
+static void a_holder_confirms_a_complete_value_and_drops_the_handoffs_of_members_that_list_it(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, false);
     EXPECT(LACK_NOTHING, "look, hand back");
@@ -580,9 +559,8 @@ static void a_holder_confirms_a_complete_value_and_drops_the_handoffs_of_members
     EXPECT(LACK_NOTHING, "look");
 }
 
-static void a_returning_member_takes_its_fragment_from_a_holder(void **state)
+static void a_returning_member_takes_its_fragment_from_a_holder(void **)
 {
-    (void)state;
     open_world(POOL_DECIDED, "ec:3+2");
     hold("1234", 1);
     world_hold_handoff(0, "123", "k", tag_of(1), values[1], 0);
@@ -591,9 +569,8 @@ static void a_returning_member_takes_its_fragment_from_a_holder(void **state)
     assert_true(world_holds(0, "0", "k", tag_of(1), values[1]) && world.traffic.bytes_answered == FRAGMENT_BYTES);
 }
 
-static void hollow_handoffs_are_filled_if_there_is_room_and_their_members_need_them(void **state)
+static void hollow_handoffs_are_filled_if_there_is_room_and_their_members_need_them(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, true);
     EXPECT(LACK_HOLLOW, "look, hand back");
@@ -616,9 +593,8 @@ static void hollow_handoffs_are_filled_if_there_is_room_and_their_members_need_t
     assert_true(repair.hollow.bits == 0 && record()->handoff_count == 1);
 }
 
-static void damaged_handoffs_are_rebuilt_before_the_own_fragment_removes_the_mark(void **state)
+static void damaged_handoffs_are_rebuilt_before_the_own_fragment_removes_the_mark(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, false);
     hold("3", 1);
@@ -636,9 +612,8 @@ static void damaged_handoffs_are_rebuilt_before_the_own_fragment_removes_the_mar
     store_abort(txn);
 }
 
-static void hollow_handoffs_of_other_entries_count_unless_those_are_superseded(void **state)
+static void hollow_handoffs_of_other_entries_count_unless_those_are_superseded(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, true);
     store_set_quota(world_host(0)->store, 0, 0);
@@ -658,9 +633,8 @@ static void hollow_handoffs_of_other_entries_count_unless_those_are_superseded(v
     assert_int_equal(repair.hollow.bits, 0);
 }
 
-static void a_newer_entry_with_a_hollow_handoff_is_filled_too(void **state)
+static void a_newer_entry_with_a_hollow_handoff_is_filled_too(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold("01234", 1);
     hold("012", 2);
@@ -677,9 +651,8 @@ static void mark_value_1(void)
     mark(1);
 }
 
-static void a_mark_that_comes_during_the_look_at_another_entry_is_repaired(void **state)
+static void a_mark_that_comes_during_the_look_at_another_entry_is_repaired(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold("01234", 1);
     hold("012", 2);
@@ -695,9 +668,8 @@ static void host_3_catches_up(void)
     hold("3", 1);
 }
 
-static void a_fetched_handoff_is_not_stored_for_another_position(void **state)
+static void a_fetched_handoff_is_not_stored_for_another_position(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, true);
     leave_room(1 << 20);
@@ -714,9 +686,8 @@ static void value_2_misses_two_members(void)
     world_confirm(0, "12", "k", tag_of(2));
 }
 
-static void members_that_have_listed_an_older_value_get_no_handoff_back(void **state)
+static void members_that_have_listed_an_older_value_get_no_handoff_back(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold("01234", 1);
     damage(1);
@@ -731,9 +702,8 @@ static void value_2_replaces_value_1(void)
     world_confirm(0, "0", "k", tag_of(2));
 }
 
-static void a_hollow_handoff_is_no_flaw_once_its_entry_is_superseded(void **state)
+static void a_hollow_handoff_is_no_flaw_once_its_entry_is_superseded(void **)
 {
-    (void)state;
     open_world(POOL_PLAIN, "ec:3+2");
     hold_with_handoffs(1, true);
     leave_room(1 << 20);

@@ -29,9 +29,8 @@ static enum settle_result result_of(const char *key, struct settle settle)
     return reply.settle.result;
 }
 
-static void the_value_is_sent_only_if_the_senders_tag_is_not_covered(void **state)
+static void the_value_is_sent_only_if_the_senders_tag_is_not_covered(void **)
 {
-    (void)state;
     open_worker("repl:3", "rs:3,2");
     struct slice value = value_of(1, 1001);
     const struct tag tag = {5, 1};
@@ -48,9 +47,8 @@ static void the_value_is_sent_only_if_the_senders_tag_is_not_covered(void **stat
     close_worker();
 }
 
-static void a_successor_that_one_member_stores_is_written_to_all(void **state)
+static void a_successor_that_one_member_stores_is_written_to_all(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     const struct settle settle = {.goal = SETTLE_SUCCESSOR, .config_index = 1};
     assert_int_equal(result_of("", settle), SETTLED_NOTHING);
@@ -62,9 +60,8 @@ static void a_successor_that_one_member_stores_is_written_to_all(void **state)
     close_worker();
 }
 
-static void requests_share_a_stat_that_begins_after_they_have_arrived(void **state)
+static void requests_share_a_stat_that_begins_after_they_have_arrived(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     const struct settle settle = {.goal = SETTLE_TAG, .tag = {1, 1}};
     for (unsigned i = 0; i < 10; i++) {
@@ -81,9 +78,8 @@ static void requests_share_a_stat_that_begins_after_they_have_arrived(void **sta
     close_worker();
 }
 
-static void requests_are_limited_in_number_bytes_and_time(void **state)
+static void requests_are_limited_in_number_bytes_and_time(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     const struct settle settle = {.goal = SETTLE_VALUE, .tag = {1, 1}, .value_bytes = SETTLE_BYTES_MAX / 4};
     char key[16];
@@ -108,9 +104,8 @@ static void requests_are_limited_in_number_bytes_and_time(void **state)
     close_worker();
 }
 
-static void a_pool_that_does_not_answer_leaves_places_and_bytes_to_another(void **state)
+static void a_pool_that_does_not_answer_leaves_places_and_bytes_to_another(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     struct request stuck = {.kind = MESSAGE_SETTLE, .settle = {.goal = SETTLE_VALUE, .value_bytes = SETTLE_BYTES_MAX}};
     char key[16];

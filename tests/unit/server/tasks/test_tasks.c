@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
-static void a_task_that_waits_for_the_writer_sleeps_and_holds_up_no_other(void **state)
+static void a_task_that_waits_for_the_writer_sleeps_and_holds_up_no_other(void **)
 {
-    (void)state;
     uint64_t token;
     struct reply reply;
     open_worker("repl:3", "repl:3");
@@ -28,9 +27,8 @@ static void a_task_that_waits_for_the_writer_sleeps_and_holds_up_no_other(void *
     close_worker();
 }
 
-static void no_task_of_a_fenced_host_runs(void **state)
+static void no_task_of_a_fenced_host_runs(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     give(UINT32_MAX, false, 0);
     const struct task_turn fenced = {.is_fenced = true, .now_ns = world.now_ns};
@@ -43,9 +41,8 @@ static void no_task_of_a_fenced_host_runs(void **state)
     close_worker();
 }
 
-static void a_last_note_that_the_writer_has_dropped_is_repeated_after_a_load(void **state)
+static void a_last_note_that_the_writer_has_dropped_is_repeated_after_a_load(void **)
 {
-    (void)state;
     struct request note;
     open_worker("repl:3", "repl:3");
     hold(10, 10);

@@ -39,9 +39,8 @@ static unsigned count_in(uint32_t parts, unsigned count)
 
 /* ---------------------------------------------------------------- what it moves */
 
-static void it_moves_the_registers_of_its_parts_and_no_others(void **state)
+static void it_moves_the_registers_of_its_parts_and_no_others(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     enum { COUNT = 600 };
     for (unsigned i = 0; i < 4; i++) {
@@ -62,9 +61,8 @@ static void it_moves_the_registers_of_its_parts_and_no_others(void **state)
     }
 }
 
-static void it_says_how_far_it_is_page_by_page_in_order(void **state)
+static void it_says_how_far_it_is_page_by_page_in_order(void **)
 {
-    (void)state;
     enum { COUNT = 1400 };
     open_worker("repl:3", "repl:3");
     hold(COUNT, 10);
@@ -82,9 +80,8 @@ static void it_says_how_far_it_is_page_by_page_in_order(void **state)
     close_worker();
 }
 
-static void a_page_is_noted_before_the_next_one_is_moved(void **state)
+static void a_page_is_noted_before_the_next_one_is_moved(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(600, 10);
     give(UINT32_MAX, false, 0);
@@ -101,9 +98,8 @@ static void a_page_is_noted_before_the_next_one_is_moved(void **state)
     close_worker();
 }
 
-static void what_is_given_later_is_moved_in_a_pass_of_its_own(void **state)
+static void what_is_given_later_is_moved_in_a_pass_of_its_own(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(300, 10);
     give(0xff, false, 20000); /* slowly */
@@ -119,9 +115,8 @@ static void what_is_given_later_is_moved_in_a_pass_of_its_own(void **state)
     close_worker();
 }
 
-static void no_registers_at_all_are_moved_at_once(void **state)
+static void no_registers_at_all_are_moved_at_once(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     give(UINT32_MAX, false, 0);
     run(FOREVER);
@@ -160,9 +155,8 @@ static unsigned most_at_once(size_t value_bytes, uint64_t each_ns)
     return most;
 }
 
-static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **state)
+static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **)
 {
-    (void)state;
     enum { LARGE = LISTED_VALUE_BYTES_MAX + 1 };
     assert_int_equal(most_at_once(LARGE, 0), TRANSFER_INFLIGHT_MAX);
     assert_in_range(most_at_once(LARGE, MS / 2), MOVE_COUNT_FIRST, TRANSFER_INFLIGHT_MAX / 2);
@@ -173,9 +167,8 @@ static void many_are_on_their_way_at_once_unless_that_makes_them_wait(void **sta
 }
 
 /* Like the shards of a pool, each of which is a job. */
-static void many_short_jobs_make_moves_wait_no_more_than_one_long_job(void **state)
+static void many_short_jobs_make_moves_wait_no_more_than_one_long_job(void **)
 {
-    (void)state;
     enum { COUNT = 1500, LARGE = LISTED_VALUE_BYTES_MAX + 1 };
     open_worker("repl:3", "repl:3");
     hold(COUNT, LARGE);
@@ -185,9 +178,8 @@ static void many_short_jobs_make_moves_wait_no_more_than_one_long_job(void **sta
     close_worker();
 }
 
-static void a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_near_hosts(void **state)
+static void a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_near_hosts(void **)
 {
-    (void)state;
     enum { COUNT = 600, LARGE = LISTED_VALUE_BYTES_MAX + 1 };
     open_worker("repl:3", "repl:3");
     hold(COUNT, LARGE);
@@ -199,9 +191,8 @@ static void a_change_with_distant_hosts_is_not_slowed_by_an_earlier_one_with_nea
     close_worker();
 }
 
-static void a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts(void **state)
+static void a_pool_with_distant_hosts_is_not_slowed_by_one_with_near_hosts(void **)
 {
-    (void)state;
     struct move_limit limit = move_limit_begin();
     move_limit_note_transfer(&limit, 0);
     move_limit_note_move(&limit, 0, MS);
@@ -217,9 +208,8 @@ static void note_moves(struct move_limit *limit, unsigned count, uint64_t took_n
         move_limit_note_move(limit, limit->end_ns, limit->end_ns + took_ns);
 }
 
-static void moves_have_queued_at_a_multiple_of_the_fastest_ones_however_near_the_hosts_are(void **state)
+static void moves_have_queued_at_a_multiple_of_the_fastest_ones_however_near_the_hosts_are(void **)
 {
-    (void)state;
     for (uint64_t fast_ns = MS / 10; fast_ns <= 10 * MS; fast_ns *= 10) {
         struct move_limit limit = move_limit_begin();
         note_moves(&limit, 1, fast_ns);
@@ -230,9 +220,8 @@ static void moves_have_queued_at_a_multiple_of_the_fastest_ones_however_near_the
     }
 }
 
-static void one_move_without_a_flush_does_not_slow_the_others(void **state)
+static void one_move_without_a_flush_does_not_slow_the_others(void **)
 {
-    (void)state;
     struct move_limit limit = move_limit_begin();
     note_moves(&limit, 10, 10 * MS);
     note_moves(&limit, 1, MS / 10);
@@ -240,9 +229,8 @@ static void one_move_without_a_flush_does_not_slow_the_others(void **state)
     assert_int_equal(limit.count, TRANSFER_INFLIGHT_MAX);
 }
 
-static void only_overloaded_hosts_get_one_move_at_a_time(void **state)
+static void only_overloaded_hosts_get_one_move_at_a_time(void **)
 {
-    (void)state;
     struct move_limit limit = move_limit_begin();
     note_moves(&limit, 1, MS);
     note_moves(&limit, 300, 53 * MS);
@@ -251,9 +239,8 @@ static void only_overloaded_hosts_get_one_move_at_a_time(void **state)
     assert_int_equal(limit.count, MOVE_COUNT_FIRST);
 }
 
-static void a_third_listing_waits_until_another_one_has_ended_or_is_late(void **state)
+static void a_third_listing_waits_until_another_one_has_ended_or_is_late(void **)
 {
-    (void)state;
     struct listing_limit limit = {0};
     listing_limit_note_begin(&limit, MS);
     assert_int_equal(listing_limit_free_ns(&limit, 0), 0);
@@ -267,9 +254,8 @@ static void a_third_listing_waits_until_another_one_has_ended_or_is_late(void **
     assert_int_equal(listing_limit_free_ns(&limit, 0), 2 * MS + LISTING_LATE_NS);
 }
 
-static void listings_are_rare_while_two_other_jobs_have_keys_that_wait(void **state)
+static void listings_are_rare_while_two_other_jobs_have_keys_that_wait(void **)
 {
-    (void)state;
     struct listing_limit limit = {0};
     listing_limit_note_begin(&limit, MS);
     listing_limit_note_end(&limit, MS);
@@ -293,18 +279,16 @@ static uint64_t batches_ns(uint32_t parts, unsigned count)
     return took_ns;
 }
 
-static void one_of_several_workers_rests_between_its_batches(void **state)
+static void one_of_several_workers_rests_between_its_batches(void **)
 {
-    (void)state;
     assert_in_range(batches_ns(UINT32_MAX, 500), 20 * MS, 65 * MS);
     assert_in_range(batches_ns(0xff, 2000), 70 * MS, 240 * MS);
 }
 
 /* ---------------------------------------------------------------- how fast */
 
-static void paused_it_does_nothing_until_it_is_resumed(void **state)
+static void paused_it_does_nothing_until_it_is_resumed(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(300, 10);
     give(UINT32_MAX, true, 0);
@@ -324,9 +308,8 @@ static void paused_it_does_nothing_until_it_is_resumed(void **state)
     close_worker();
 }
 
-static void it_keeps_the_pace(void **state)
+static void it_keeps_the_pace(void **)
 {
-    (void)state;
     /* A copy comes, and two go on: 30000 bytes for each register. */
     enum { COUNT = 100, EACH = 30000 };
     static const uint64_t rates[] = {10000, 400000, 4000000};
@@ -344,9 +327,8 @@ static void it_keeps_the_pace(void **state)
     }
 }
 
-static void a_very_slow_pace_is_slow_and_no_standstill(void **state)
+static void a_very_slow_pace_is_slow_and_no_standstill(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(20, 10); /* 40 bytes each */
     give(UINT32_MAX, false, 100);
@@ -356,9 +338,8 @@ static void a_very_slow_pace_is_slow_and_no_standstill(void **state)
     close_worker();
 }
 
-static void the_pace_is_the_same_however_often_it_is_called(void **state)
+static void the_pace_is_the_same_however_often_it_is_called(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(400, 10); /* 40 bytes each */
     give(UINT32_MAX, false, 20000);
@@ -375,9 +356,8 @@ static void the_pace_is_the_same_however_often_it_is_called(void **state)
 
 /* ---------------------------------------------------------------- failures */
 
-static void a_lost_register_is_tried_again_after_all_others_are_moved(void **state)
+static void a_lost_register_is_tried_again_after_all_others_are_moved(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(300, 10);
     world_damage(0, "012", "k00010");
@@ -409,9 +389,8 @@ static void a_lost_register_is_tried_again_after_all_others_are_moved(void **sta
     close_worker();
 }
 
-static void after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_given(void **state)
+static void after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_given(void **)
 {
-    (void)state;
     enum { COUNT = 1400 };
     for (unsigned is_late = 0; is_late <= 1; is_late++) {
         open_worker("repl:3", "repl:3");
@@ -448,9 +427,8 @@ static void after_a_restart_it_goes_on_from_the_last_note_with_all_that_it_was_g
     }
 }
 
-static void without_the_cluster_it_waits(void **state)
+static void without_the_cluster_it_waits(void **)
 {
-    (void)state;
     open_worker("repl:3", "repl:3");
     hold(10, 10);
     /* An engine that has not heard of the cluster yet. */

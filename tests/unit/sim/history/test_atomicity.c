@@ -25,9 +25,8 @@ static struct verdict check(const struct atomicity *atomicity, unsigned flags)
     return verdict;
 }
 
-static void registers_are_checked_by_themselves(void **state)
+static void registers_are_checked_by_themselves(void **)
 {
-    (void)state;
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
     char key[16];
@@ -63,9 +62,8 @@ static void registers_are_checked_by_themselves(void **state)
     atomicity_destroy(atomicity);
 }
 
-static void what_one_checker_can_not_check_the_other_one_may(void **state)
+static void what_one_checker_can_not_check_the_other_one_may(void **)
 {
-    (void)state;
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
     add(atomicity, "both", (struct short_op){'w', 1, 10, 1, 2, 'o'});
@@ -86,9 +84,8 @@ static void what_one_checker_can_not_check_the_other_one_may(void **state)
     atomicity_destroy(atomicity);
 }
 
-static void writes_of_one_value_are_told_apart_by_what_is_known_of_them(void **state)
+static void writes_of_one_value_are_told_apart_by_what_is_known_of_them(void **)
 {
-    (void)state;
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
     /* There are no deletes, so a read that found no value must come before both writes. */
@@ -112,9 +109,8 @@ static void writes_of_one_value_are_told_apart_by_what_is_known_of_them(void **s
     atomicity_destroy(atomicity);
 }
 
-static void nothing_at_all_is_no_violation(void **state)
+static void nothing_at_all_is_no_violation(void **)
 {
-    (void)state;
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
     assert_int_equal(check(atomicity, BY_BOTH).registers_violated, 0);

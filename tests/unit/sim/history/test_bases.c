@@ -135,9 +135,8 @@ static enum areg_error parse(const char *line, struct history_op *op)
     return history_parse(line, strlen(line), op, key, &key_bytes, why);
 }
 
-static void a_refusal_is_printed_as_it_was_read(void **state)
+static void a_refusal_is_printed_as_it_was_read(void **)
 {
-    (void)state;
     const char *line = LINE("delete", "\"version\":null,\"cas_base\":\"1.a\",\"cas_found\":\"2.b\"", "fail");
     char printed[256];
     struct history_op op;
@@ -147,9 +146,8 @@ static void a_refusal_is_printed_as_it_was_read(void **state)
     assert_string_equal(printed, line);
 }
 
-static void contradicting_fields_are_rejected(void **state)
+static void contradicting_fields_are_rejected(void **)
 {
-    (void)state;
     static const char *const lines[] = {
         LINE("read", "\"cas_base\":\"1.a\"", "ok"),
         LINE("delete", "\"cas_base\":1", "ok"),
@@ -162,9 +160,8 @@ static void contradicting_fields_are_rejected(void **state)
         assert_int_equal(parse(lines[i], &op), AREG_EINVAL);
 }
 
-static void two_winners_on_one_base_pass_no_checker(void **state)
+static void two_winners_on_one_base_pass_no_checker(void **)
 {
-    (void)state;
     struct atomicity *atomicity = atomicity_create();
     struct verdict verdict;
     for (int z = 1; z <= 2; z++) {

@@ -254,9 +254,8 @@ static bool is_valid(const char *fields)
 #define READINGS(fields) "\"clock_readings\":[{\"clock_id\":\"b\"," fields "}]"
 #define NAMED "\"clock_id\":\"a\","
 
-static void invalid_clock_fields_are_refused(void **state)
+static void invalid_clock_fields_are_refused(void **)
 {
-    (void)state;
     assert_true(is_valid("\"clock_id\":null"));
     assert_true(is_valid(NAMED READINGS("\"now_ns\":5,\"asked_ns\":1,\"answered_ns\":1,\"later\":[]")));
     assert_false(is_valid(READINGS("\"now_ns\":5,\"asked_ns\":1,\"answered_ns\":1")));

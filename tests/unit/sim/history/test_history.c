@@ -15,9 +15,8 @@ static enum areg_error parse(const char *line, struct history_op *op, char *why)
     return history_parse(line, strlen(line), op, key, &key_bytes, why);
 }
 
-static void the_line_of_the_contract_is_understood(void **state)
+static void the_line_of_the_contract_is_understood(void **)
 {
-    (void)state;
     static const char line[] = "{\"client\":3,\"op\":\"read\",\"key\":\"k17\",\"value_hash\":\"9f2c000000000001\","
                                "\"version\":\"12.00c3\",\"start_ns\":1,\"end_ns\":2,\"status\":\"ok\"}\n";
     struct history_op op;
@@ -39,9 +38,8 @@ static void the_line_of_the_contract_is_understood(void **state)
     assert_memory_equal(key, "k17", 3);
 }
 
-static void what_is_printed_reads_back(void **state)
+static void what_is_printed_reads_back(void **)
 {
-    (void)state;
     static const struct history_op ops[] = {
         {7, HISTORY_WRITE, HISTORY_OK, true, .value_hash = 1, .has_version = true, .version = {UINT64_MAX, UINT64_MAX},
          .start_ns = 5, .end_ns = 5},
@@ -85,9 +83,8 @@ static void replace(const char *from, const char *to, char *line, size_t room_by
     snprintf(line, room_bytes, "%.*s%s%s", (int)(at - good), good, to, at + strlen(from));
 }
 
-static void lines_that_make_no_sense_are_refused(void **state)
+static void lines_that_make_no_sense_are_refused(void **)
 {
-    (void)state;
     static const struct {
         const char *from;
         const char *to;
@@ -126,9 +123,8 @@ static void lines_that_make_no_sense_are_refused(void **state)
     }
 }
 
-static void unknown_fields_are_passed_over(void **state)
+static void unknown_fields_are_passed_over(void **)
 {
-    (void)state;
     char line[512];
     struct history_op op;
     char why[HISTORY_WHY_BYTES];
@@ -137,9 +133,8 @@ static void unknown_fields_are_passed_over(void **state)
     assert_int_equal(op.client, 3);
 }
 
-static void the_version_may_be_null_or_missing(void **state)
+static void the_version_may_be_null_or_missing(void **)
 {
-    (void)state;
     char line[512];
     struct history_op op;
     char why[HISTORY_WHY_BYTES];
@@ -151,9 +146,8 @@ static void the_version_may_be_null_or_missing(void **state)
     assert_false(op.has_version);
 }
 
-static void a_read_may_have_no_outcome(void **state)
+static void a_read_may_have_no_outcome(void **)
 {
-    (void)state;
     static const char line[] = "{\"client\":3,\"op\":\"read\",\"key\":\"k\",\"value_hash\":null,\"start_ns\":1,"
                                "\"end_ns\":null,\"status\":\"info\"}";
     struct history_op op;
@@ -162,9 +156,8 @@ static void a_read_may_have_no_outcome(void **state)
     assert_int_equal(op.status, HISTORY_INFO);
 }
 
-static void a_line_beyond_the_limit_is_refused(void **state)
+static void a_line_beyond_the_limit_is_refused(void **)
 {
-    (void)state;
     char *line = malloc(HISTORY_LINE_BYTES_MAX + 1);
     assert_non_null(line);
     memset(line, ' ', HISTORY_LINE_BYTES_MAX);

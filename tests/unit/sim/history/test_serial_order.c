@@ -234,9 +234,8 @@ static const struct named_case {
     {"a floor shows half a transaction", "1-2o wx1 wy1; 3-9o dx2 wy2; 5-6o rxF ry1", VIOLATION_CYCLE, 2},
 };
 
-static void the_classic_anomalies_are_found(void **state)
+static void the_classic_anomalies_are_found(void **)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof named_cases / sizeof named_cases[0]; i++) {
         const struct named_case *named = &named_cases[i];
         const struct small_history history = parse(named->text);
@@ -248,17 +247,15 @@ static void the_classic_anomalies_are_found(void **state)
     }
 }
 
-static void a_transaction_cannot_fail_in_part(void **state)
+static void a_transaction_cannot_fail_in_part(void **)
 {
-    (void)state;
     struct small_history history = parse("1-2o wx1 wy1");
     history.ops[1].status = HISTORY_FAIL;
     assert_int_equal(check(&history, false).found.violation.kind, VIOLATION_HALF_FAILED);
 }
 
-static void a_partial_history_may_begin_with_values(void **state)
+static void a_partial_history_may_begin_with_values(void **)
 {
-    (void)state;
     struct small_history history = parse("1-9o rx1 ry1 wx2");
     assert_int_equal(check(&history, false).found.violation.kind, VIOLATION_UNKNOWN_VERSION);
     assert_int_equal(check(&history, true).found.violation.kind, VIOLATION_NONE);
@@ -266,9 +263,8 @@ static void a_partial_history_may_begin_with_values(void **state)
     assert_int_equal(check(&history, true).cycle_length, 2);
 }
 
-static void a_compare_and_set_shows_an_unknown_transaction(void **state)
+static void a_compare_and_set_shows_an_unknown_transaction(void **)
 {
-    (void)state;
     struct small_history history = parse("1-2i wx1 wy1; 3-4o wx2; 5-6o ry0");
     assert_int_equal(check(&history, false).cycle_length, 0);
     history.ops[2].has_base = true;
@@ -276,9 +272,8 @@ static void a_compare_and_set_shows_an_unknown_transaction(void **state)
     assert_int_equal(check(&history, false).cycle_length, 3);
 }
 
-static void the_verdict_explains_each_dependency(void **state)
+static void the_verdict_explains_each_dependency(void **)
 {
-    (void)state;
     const struct small_history history = parse("2-3o wx1; 4-5o wy1; 1-9o rx0 ry1");
     struct atomicity *atomicity = atomicity_create();
     assert_non_null(atomicity);
@@ -379,9 +374,8 @@ static void assert_is_cycle(const struct small_history *history, const struct se
     }
 }
 
-static void the_checker_agrees_with_a_search_of_all_orders(void **state)
+static void the_checker_agrees_with_a_search_of_all_orders(void **)
 {
-    (void)state;
     enum { ROUNDS = 100000 };
     struct random_source random = {search_seed()};
     unsigned accepted_count = 0;
@@ -412,9 +406,8 @@ static void the_checker_agrees_with_a_search_of_all_orders(void **state)
     assert_true(accepted_count > ROUNDS / 2 && cycle_count > ROUNDS / 20);
 }
 
-static void a_long_history_gives_a_short_cycle(void **state)
+static void a_long_history_gives_a_short_cycle(void **)
 {
-    (void)state;
     enum { OP_COUNT = 200000, KEYS = 20 };
     struct history_op *ops = calloc(OP_COUNT, sizeof *ops);
     uint32_t *keys = calloc(OP_COUNT, sizeof *keys);

@@ -33,9 +33,8 @@ static void expect(const struct short_op *briefs, unsigned op_count, enum checke
     atomicity_destroy(atomicity);
 }
 
-static void a_stale_read_by_values_is_three_operations_in_a_row(void **state)
+static void a_stale_read_by_values_is_three_operations_in_a_row(void **)
 {
-    (void)state;
     static const struct short_op ops[] = {
         {'w', 2, 0xa2, 1000000030, 1000000040, 'o'},
         {'w', 1, 0xa1, 1000000010, 1000000020, 'o'},
@@ -52,9 +51,8 @@ static void a_stale_read_by_values_is_three_operations_in_a_row(void **state)
            "  C  operation 2: version 1.1, 1.000000000 s .. 1.000000001 s, ok\n");
 }
 
-static void by_versions_two_operations_suffice(void **state)
+static void by_versions_two_operations_suffice(void **)
 {
-    (void)state;
     static const struct short_op ops[] = {
         {'w', 1, 0xa1, 1, 2, 'o'},
         {'w', 2, 0xa2, 3, 4, 'o'},
@@ -70,9 +68,8 @@ static void by_versions_two_operations_suffice(void **state)
            "  B  b.jsonl:1: value 00000000000000a1, 0.000000004 s .. 0.000000005 s, ok\n");
 }
 
-static void one_operation_and_one_without_an_end_are_shown(void **state)
+static void one_operation_and_one_without_an_end_are_shown(void **)
 {
-    (void)state;
     static const struct short_op unknown[] = {{'r', -1, 0xa1, 5, 5, 'o'}};
     expect(unknown, 1, CHECKER_VALUES, NULL,
            "not linearizable by values alone: register \"k\\\"1\": a read returned a value that nobody wrote\n"
@@ -89,9 +86,8 @@ static void one_operation_and_one_without_an_end_are_shown(void **state)
         "  B  operation 1: value 00000000000000a1, 0.000000002 s .. ?, info\n");
 }
 
-static void four_operations_with_long_versions_fit_80_columns(void **state)
+static void four_operations_with_long_versions_fit_80_columns(void **)
 {
-    (void)state;
     static const struct short_op briefs[] = {
         {'w', 1, 1, 1, 90, 'o'}, {'w', 2, 2, 1, 90, 'o'}, {'r', 1, 1, 2, 3, 'o'},
         {'r', 2, 2, 2, 4, 'o'},  {'r', 1, 1, 5, 9, 'o'},  {'r', 2, 2, 5, 8, 'o'},

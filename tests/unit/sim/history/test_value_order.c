@@ -102,9 +102,8 @@ static int compare_op_indices(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void planted_violations_are_found_and_named(void **state)
+static void planted_violations_are_found_and_named(void **)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof planted / sizeof planted[0]; i++) {
         struct history_op ops[SEARCH_CASE_OPS_MAX];
         const unsigned op_count = search_to_ops(planted[i].ops, ops);
@@ -117,9 +116,8 @@ static void planted_violations_are_found_and_named(void **state)
     }
 }
 
-static void what_only_looks_odd_passes(void **state)
+static void what_only_looks_odd_passes(void **)
 {
-    (void)state;
     static const struct {
         const char *claim;
         struct short_op ops[SEARCH_CASE_OPS_MAX];
@@ -156,9 +154,8 @@ static void what_only_looks_odd_passes(void **state)
     }
 }
 
-static void what_it_can_not_check_is_left_out_and_counted(void **state)
+static void what_it_can_not_check_is_left_out_and_counted(void **)
 {
-    (void)state;
     static const struct {
         const char *claim;
         struct short_op ops[SEARCH_CASE_OPS_MAX];
@@ -199,9 +196,8 @@ static void what_it_can_not_check_is_left_out_and_counted(void **state)
     }
 }
 
-static void deletes_are_told_apart_by_their_whole_version(void **state)
+static void deletes_are_told_apart_by_their_whole_version(void **)
 {
-    (void)state;
     struct history_op ops[] = {
         search_to_op((struct short_op){'d', 1, 0, 1, 2, 'o'}),
         search_to_op((struct short_op){'d', 1, 0, 3, 4, 'o'}),
@@ -214,9 +210,8 @@ static void deletes_are_told_apart_by_their_whole_version(void **state)
     assert_int_equal(check(ops, 3).violation.kind, VIOLATION_VALUE_RETURNED);
 }
 
-static void a_partial_history_may_read_what_was_there_before(void **state)
+static void a_partial_history_may_read_what_was_there_before(void **)
 {
-    (void)state;
     struct history_op ops[] = {
         search_to_op((struct short_op){'r', 3, 10, 1, 2, 'o'}),
         search_to_op((struct short_op){'r', -1, 0, 3, 4, 'o'}),
@@ -288,9 +283,8 @@ static void compare_with_search(void *arg, struct history_op *ops, unsigned op_c
     tally->left_out_count += finding.left_out_count > 0;
 }
 
-static void it_agrees_with_the_search_on_all_small_histories(void **state)
+static void it_agrees_with_the_search_on_all_small_histories(void **)
 {
-    (void)state;
     struct tally tally = {0};
     for (unsigned op_count = 1; op_count <= 4; op_count++)
         search_visit_all(op_count, op_count, SEARCH_DELETES, compare_with_search, &tally);
@@ -301,9 +295,8 @@ static void it_agrees_with_the_search_on_all_small_histories(void **state)
 }
 
 /* The checker may leave out a value that was written twice, but its verdict must never be wrong. */
-static void it_agrees_with_the_search_on_all_small_histories_of_equal_values(void **state)
+static void it_agrees_with_the_search_on_all_small_histories_of_equal_values(void **)
 {
-    (void)state;
     struct tally tally = {0};
     for (unsigned op_count = 2; op_count <= 4; op_count++)
         search_visit_all(op_count, op_count, SEARCH_DELETES | SEARCH_EQUAL_VALUES, compare_with_search, &tally);
@@ -325,9 +318,8 @@ static void expect_verdict_for_one_value(void *arg, struct history_op *ops, unsi
     compare_with_search(arg, ops, op_count);
 }
 
-static void a_history_of_one_value_without_deletes_always_gets_a_verdict(void **state)
+static void a_history_of_one_value_without_deletes_always_gets_a_verdict(void **)
 {
-    (void)state;
     struct tally tally = {0};
     search_visit_all(4, 4, SEARCH_EQUAL_VALUES, expect_verdict_for_one_value, &tally);
     assert_true(tally.order_count > 0 && tally.order_count < tally.history_count);
@@ -362,9 +354,8 @@ static void spoil(struct random_source *random, struct history_op *ops, unsigned
     }
 }
 
-static void it_agrees_with_the_search_on_random_histories(void **state)
+static void it_agrees_with_the_search_on_random_histories(void **)
 {
-    (void)state;
     struct random_source random = {.state = search_seed()};
     struct tally tally = {0};
     for (unsigned i = 0; i < 60000; i++) {
@@ -501,9 +492,8 @@ static bool mutate(struct random_source *random, struct history_op *ops, mutate_
     return false;
 }
 
-static void whatever_breaks_a_good_history_is_caught(void **state)
+static void whatever_breaks_a_good_history_is_caught(void **)
 {
-    (void)state;
     static const struct {
         const char *name;
         mutate_fn mutation;

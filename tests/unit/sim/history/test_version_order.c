@@ -98,9 +98,8 @@ static const struct planted planted[] = {
      {1, 2}},
 };
 
-static void planted_violations_are_found_and_named(void **state)
+static void planted_violations_are_found_and_named(void **)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof planted / sizeof planted[0]; i++) {
         struct history_op ops[SEARCH_CASE_OPS_MAX];
         const unsigned op_count = search_to_ops(planted[i].ops, ops);
@@ -113,9 +112,8 @@ static void planted_violations_are_found_and_named(void **state)
     }
 }
 
-static void what_only_looks_odd_passes(void **state)
+static void what_only_looks_odd_passes(void **)
 {
-    (void)state;
     static const struct {
         const char *claim;
         struct short_op ops[SEARCH_CASE_OPS_MAX];
@@ -148,9 +146,8 @@ static void what_only_looks_odd_passes(void **state)
     }
 }
 
-static void a_value_whose_hash_is_zero_is_not_absence(void **state)
+static void a_value_whose_hash_is_zero_is_not_absence(void **)
 {
-    (void)state;
     struct history_op ops[] = {
         search_to_op((struct short_op){'w', -1, 10, 1, 0, 'i'}),
         search_to_op((struct short_op){'d', -1, 0, 1, 0, 'i'}),
@@ -160,9 +157,8 @@ static void a_value_whose_hash_is_zero_is_not_absence(void **state)
     assert_int_equal(check(ops, 3).violation.kind, VIOLATION_NONE);
 }
 
-static void a_partial_history_may_read_what_was_there_before(void **state)
+static void a_partial_history_may_read_what_was_there_before(void **)
 {
-    (void)state;
     struct history_op ops[] = {
         search_to_op((struct short_op){'r', 3, 10, 1, 2, 'o'}),
         search_to_op((struct short_op){'r', 3, 10, 3, 4, 'o'}),
@@ -175,9 +171,8 @@ static void a_partial_history_may_read_what_was_there_before(void **state)
     assert_int_equal(search_check(version_order_check, ops, 2, true).violation.kind, VIOLATION_STALE_READ);
 }
 
-static void a_register_of_which_a_completed_operation_has_no_version_is_left_out(void **state)
+static void a_register_of_which_a_completed_operation_has_no_version_is_left_out(void **)
 {
-    (void)state;
     struct history_op ops[] = {
         search_to_op((struct short_op){'w', 2, 10, 1, 2, 'o'}),
         search_to_op((struct short_op){'w', 1, 11, 3, 4, 'o'}),
@@ -359,9 +354,8 @@ static void spoil(struct random_source *random, struct history_op *ops, unsigned
     }
 }
 
-static void it_agrees_with_a_twin_that_tries_every_order(void **state)
+static void it_agrees_with_a_twin_that_tries_every_order(void **)
 {
-    (void)state;
     struct random_source random = {.state = search_seed()};
     unsigned good_count = 0;
     unsigned spoiled_count = 0;
@@ -400,9 +394,8 @@ static void draw_equal_values(struct random_source *random, struct history_op *o
     }
 }
 
-static void it_agrees_with_the_twin_where_failed_and_unknown_writes_wrote_the_same(void **state)
+static void it_agrees_with_the_twin_where_failed_and_unknown_writes_wrote_the_same(void **)
 {
-    (void)state;
     struct random_source random = {.state = search_seed()};
     unsigned order_count = 0;
     for (unsigned i = 0; i < 200000; i++) {
@@ -476,9 +469,8 @@ static void compare_with_search(void *arg, struct history_op *ops, unsigned op_c
     tally->order_count += has_order;
 }
 
-static void a_history_has_an_order_exactly_if_it_passes_with_some_versions(void **state)
+static void a_history_has_an_order_exactly_if_it_passes_with_some_versions(void **)
 {
-    (void)state;
     struct tally tally = {0};
     for (unsigned op_count = 1; op_count <= 4; op_count++)
         search_visit_all(op_count, op_count, SEARCH_EQUAL_VALUES, compare_with_search, &tally);

@@ -122,9 +122,8 @@ static void every_planted_bug_has_a_scenario(void **state)
 }
 
 /* These bugs could also break a later step of their scenarios, which would show less. */
-static void bugs_of_moves_and_rescues_are_caught_for_their_own_reasons(void **state)
+static void bugs_of_moves_and_rescues_are_caught_for_their_own_reasons(void **)
 {
-    (void)state;
     static const struct {
         enum plant plant;
         const char *name;
@@ -162,9 +161,8 @@ static char *read_text(const char *path)
     return text;
 }
 
-static void the_manual_shows_a_file_that_is_played(void **state)
+static void the_manual_shows_a_file_that_is_played(void **)
 {
-    (void)state;
     char *manual = read_text(SCENARIO_FOLDER "/../../../docs/research/scenarios.md");
     char *example = read_text(SCENARIO_FOLDER "/S10-late-write-back.scenario");
     assert_non_null(strstr(manual, example));
@@ -215,9 +213,8 @@ static void expect_words(const char *text, enum scenario_verdict verdict, const 
 #define HEAD "cluster rs:5,3\nclients A B\n"
 #define CHANGING "cluster repl:3\nhosts 6\nclients A\nreconfigurers G\n"
 
-static void what_happens_is_printed_step_by_step(void **state)
+static void what_happens_is_printed_step_by_step(void **)
 {
-    (void)state;
     struct scenario_report report;
     char *out = play_text("# Title.\n#\n# More.\n" HEAD "\n"
                           "A: w1 = put k \"a\"\n"
@@ -237,9 +234,8 @@ static void what_happens_is_printed_step_by_step(void **state)
     free(out);
 }
 
-static void the_same_file_gives_the_same_run(void **state)
+static void the_same_file_gives_the_same_run(void **)
 {
-    (void)state;
     static const char script[] = HEAD "A: w1 = put k \"a\"\nB: w2 = put k \"b\"\nB: r1 = get k\nrun\ncrash A\n"
                                       "A: d1 = delete k\nrun\nexpect everything linearizable\n";
     struct scenario_report report;
@@ -253,9 +249,8 @@ static void the_same_file_gives_the_same_run(void **state)
 
 /* ---------------------------------------------------------------- parse errors */
 
-static void a_file_that_makes_no_sense_is_not_played(void **state)
+static void a_file_that_makes_no_sense_is_not_played(void **)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"", ": the scenario has no steps"},
         {"# Nothing but a comment.\n", ":1: the scenario has no steps"},
@@ -334,9 +329,8 @@ static void no_file_that_makes_no_sense_of_configurations_is_played(void **state
         expect_words(cases[i][0], SCENARIO_UNREADABLE, cases[i][1]);
 }
 
-static void a_file_that_is_not_there_is_named(void **state)
+static void a_file_that_is_not_there_is_named(void **)
 {
-    (void)state;
     const struct scenario_options options = {.path = "/nowhere/at-all.scenario"};
     struct scenario_report report;
     scenario_run(&options, &report);
@@ -344,9 +338,8 @@ static void a_file_that_is_not_there_is_named(void **state)
     assert_string_equal(report.why, "/nowhere/at-all.scenario: cannot be read: No such file or directory");
 }
 
-static void everything_has_a_limit(void **state)
+static void everything_has_a_limit(void **)
 {
-    (void)state;
     char text[100000];
     static const char *const forms[] = {"advance 1us\n", "A: r% = get k\n", "A: r% = get k%\n", "# %\n"};
     static const char *const complaints[] = {
@@ -377,9 +370,8 @@ static void everything_has_a_limit(void **state)
 
 /* ---------------------------------------------------------------- failed steps */
 
-static void what_is_not_so_is_said(void **state)
+static void what_is_not_so_is_said(void **)
 {
-    (void)state;
 #define BEGUN HEAD "A: w1 = put k \"a\"\n"
 #define PUT BEGUN "deliver w1 get-tag to s1 s2 s3 s4\n"
 #define DONE PUT "deliver w1 put-data to s1 s2 s3 s4\n"
@@ -432,9 +424,8 @@ static void what_is_not_so_is_said(void **state)
     assert_non_null(strstr(report.why, " more"));
 }
 
-static void what_is_not_so_of_configurations_is_said(void **state)
+static void what_is_not_so_of_configurations_is_said(void **)
 {
-    (void)state;
 #define PENDING CHANGING "G: c1 = change to repl:3 on s4 s5 s6\nrun G until c1 is transferring\n"
     static const char *const cases[][2] = {
         {PENDING "expect s1 shows nothing after c0\n", ":7: s1 shows pending c1 after c0"},
@@ -460,9 +451,8 @@ static void what_is_not_so_of_configurations_is_said(void **state)
 }
 
 /* Invariants are checked in scenarios, too. A planted bug violates one. */
-static void a_broken_invariant_ends_the_scenario(void **state)
+static void a_broken_invariant_ends_the_scenario(void **)
 {
-    (void)state;
     struct scenario_report report;
     plant_set(PLANT_QUORUM_SHORT);
     free(play_text(BEGUN "deliver w1 get-tag to s1 s2 s3\ndeliver w1 put-data to s1 s2 s3\nrun\n", false, &report));
@@ -473,9 +463,8 @@ static void a_broken_invariant_ends_the_scenario(void **state)
 
 /* ---------------------------------------------------------------- what steps do */
 
-static void steps_do_what_they_say(void **state)
+static void steps_do_what_they_say(void **)
 {
-    (void)state;
     static const char *const cases[] = {
         /* Time stands still unless it is told to pass. */
         HEAD "A: w1 = put k \"a\" within 1ms\nexpect w1 pending\nadvance 1ms\nexpect w1 unavailable\n",

@@ -349,9 +349,8 @@ static unsigned open_count(void)
     return count;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     usual_stderr = stderr;
     heal();
     night_count = 0;
@@ -360,9 +359,8 @@ static int set_up(void **state)
     return mkdtemp(home) ? chdir(home) : -1;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     if (stderr != usual_stderr) { /* An assertion has failed during a command, whose output has the message. */
         fclose(stderr);
         stderr = usual_stderr;

@@ -5,9 +5,8 @@
 
 /* ---------------------------------------------------------------- chains */
 
-static void chains_have_their_length_and_the_oldest_one_is_deleted_from_its_end(void **state)
+static void chains_have_their_length_and_the_oldest_one_is_deleted_from_its_end(void **)
 {
-    (void)state;
     NIGHT(" --keep 2 --chain 2", 0, "P", "1f");
     assert_string_equal(path_of(1), "folder/000001-21280611T085321Z-full.areg");
     assert_contains(seen.said, "folder/000001-21280611T085321Z-full.areg: 100 values");
@@ -24,9 +23,8 @@ static void chains_have_their_length_and_the_oldest_one_is_deleted_from_its_end(
     NIGHT(" --keep 1", 0, "P", "4294967297f");
 }
 
-static void an_export_that_lacks_anything_deletes_no_chain_and_exits_with_12(void **state)
+static void an_export_that_lacks_anything_deletes_no_chain_and_exits_with_12(void **)
 {
-    (void)state;
     uint64_t *const gaps[] = {&cluster.unreadable_count, &cluster.missing_shard_count, &cluster.missing_instant_count};
     for (unsigned i = 0; i < 3; i++) {
         NIGHT(" --chain 1", 0, "P", "1f");
@@ -44,9 +42,8 @@ static void an_export_that_lacks_anything_deletes_no_chain_and_exits_with_12(voi
     }
 }
 
-static void a_damaged_or_missing_file_ends_its_chain(void **state)
+static void a_damaged_or_missing_file_ends_its_chain(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     NIGHT("", 0, "I", "1f 2i");
     cut(1);
@@ -60,9 +57,8 @@ static void a_damaged_or_missing_file_ends_its_chain(void **state)
     assert_contains(seen.said, "incremental.areg does not follow the file before it, so a new chain begins");
 }
 
-static void a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_export(void **state)
+static void a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_export(void **)
 {
-    (void)state;
     cluster.cluster_id = 0; /* as in the files of release 0.3.0 */
     NIGHT("", 0, "P", "1f");
     NIGHT("", 0, "I", "1f 2i");
@@ -76,9 +72,8 @@ static void a_chain_without_sizes_or_with_other_pools_is_followed_by_a_full_expo
     assert_null(strstr(seen.said, "cannot be incremental"));
 }
 
-static void a_failure_leaves_the_chains_as_they_are(void **state)
+static void a_failure_leaves_the_chains_as_they_are(void **)
 {
-    (void)state;
     static const struct {
         struct trouble trouble;
         int code;
@@ -108,17 +103,15 @@ static void a_failure_leaves_the_chains_as_they_are(void **state)
     assert_contains(seen.said, "cannot create folder/000003");
 }
 
-static void a_signal_ends_the_export_early(void **state)
+static void a_signal_ends_the_export_early(void **)
 {
-    (void)state;
     trouble.has_signal = true;
     NIGHT("", EXIT_CODE_ERROR, "P", "next.areg.partial");
     assert_true(seen.was_ended_early && seen.passes_signal);
 }
 
-static void an_export_of_no_shard_with_data_is_not_added(void **state)
+static void an_export_of_no_shard_with_data_is_not_added(void **)
 {
-    (void)state;
     cluster.value_count = 0;
     NIGHT("", 0, "P", "1f");
     cluster.missing_shard_count = 1;
@@ -127,9 +120,8 @@ static void an_export_of_no_shard_with_data_is_not_added(void **state)
     NIGHT("", EXIT_CODE_STOPPED, "I", "1f 2i");
 }
 
-static void a_file_that_cannot_be_deleted_is_an_error_and_a_missing_index_a_warning(void **state)
+static void a_file_that_cannot_be_deleted_is_an_error_and_a_missing_index_a_warning(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     assert_int_equal(mkdir("folder/000002-0T0Z-incremental.areg", 0700), 0);
     assert_int_equal(unlink("folder/.index") | mkdir("folder/.index", 0700), 0);
@@ -140,9 +132,8 @@ static void a_file_that_cannot_be_deleted_is_an_error_and_a_missing_index_a_warn
 
 /* ---------------------------------------------------------------- the guard */
 
-static void another_cluster_needs_force_and_begins_a_chain(void **state)
+static void another_cluster_needs_force_and_begins_a_chain(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.cluster_id = 2;
     NIGHT("", EXIT_CODE_REFUSED, "I", "1f");
@@ -163,9 +154,8 @@ static void another_cluster_needs_force_and_begins_a_chain(void **state)
     assert_null(strstr(seen.said, "cannot be incremental"));
 }
 
-static void a_cluster_is_recognized_by_a_tag_or_by_its_restore(void **state)
+static void a_cluster_is_recognized_by_a_tag_or_by_its_restore(void **)
 {
-    (void)state;
     cluster.kept_count = 7;
     NIGHT("", 0, "P", "1f");
     cluster.incarnations[0] = 2;
@@ -177,9 +167,8 @@ static void a_cluster_is_recognized_by_a_tag_or_by_its_restore(void **state)
     assert_null(strstr(seen.said, "warning"));
 }
 
-static void the_newest_intact_file_names_the_cluster_or_else_the_newest_damaged_one(void **state)
+static void the_newest_intact_file_names_the_cluster_or_else_the_newest_damaged_one(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.cluster_id = 2;
     cluster.unreadable_count = 1;
@@ -198,9 +187,8 @@ static void the_newest_intact_file_names_the_cluster_or_else_the_newest_damaged_
     NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2p refused.export");
 }
 
-static void an_unreadable_last_file_lets_no_other_cluster_in(void **state)
+static void an_unreadable_last_file_lets_no_other_cluster_in(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     NIGHT("", 0, "I", "1f 2i");
     write_text(path_of(2), "");
@@ -208,9 +196,8 @@ static void an_unreadable_last_file_lets_no_other_cluster_in(void **state)
     NIGHT("", EXIT_CODE_REFUSED, "P", "1f 2i");
 }
 
-static void a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_out(void **state)
+static void a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_out(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.flags = AREG_EXPORT_HALF_RESTORED;
     NIGHT(" --force", EXIT_CODE_REFUSED, "I", "1f");
@@ -221,9 +208,8 @@ static void a_half_restored_cluster_is_refused_but_a_half_imported_pool_is_left_
     assert_null(strstr(seen.said, "no new chain begins"));
 }
 
-static void a_loss_is_kept_aside_until_a_complete_export_is_added(void **state)
+static void a_loss_is_kept_aside_until_a_complete_export_is_added(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.pools[0].key_count = 60;
     NIGHT(" --chain 1 --keep 1", 0, "F", "2f");
@@ -239,9 +225,8 @@ static void a_loss_is_kept_aside_until_a_complete_export_is_added(void **state)
     NIGHT("", 0, "I", "2f 3i 4i 5i");
 }
 
-static void an_accepted_loss_stays_accepted_without_the_index(void **state)
+static void an_accepted_loss_stays_accepted_without_the_index(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.pools[0].key_count = 10;
     NIGHT(" --force", 0, "I", "1f 2i");
@@ -249,9 +234,8 @@ static void an_accepted_loss_stays_accepted_without_the_index(void **state)
     NIGHT("", 0, "I", "1f 2i 3i");
 }
 
-static void the_size_of_a_partial_export_counts_only_in_a_complete_chain(void **state)
+static void the_size_of_a_partial_export_counts_only_in_a_complete_chain(void **)
 {
-    (void)state;
     NIGHT("", 0, "P", "1f");
     cluster.missing_shard_count = cluster.pools[0].key_count = 1;
     trouble.since_error = AREG_EINVAL;
@@ -260,9 +244,8 @@ static void the_size_of_a_partial_export_counts_only_in_a_complete_chain(void **
     NIGHT("", EXIT_CODE_STOPPED, "FI", "1f 2p 3i");
 }
 
-static void without_an_index_the_peaks_are_those_back_to_a_complete_file_with_sizes(void **state)
+static void without_an_index_the_peaks_are_those_back_to_a_complete_file_with_sizes(void **)
 {
-    (void)state;
     static const uint64_t key_counts[] = {100, 90, 80, 70};
     for (unsigned i = 0; i < 4; i++) {
         cluster.pools[0].key_count = key_counts[i];
@@ -285,9 +268,8 @@ static void without_an_index_the_peaks_are_those_back_to_a_complete_file_with_si
 
 /* ---------------------------------------------------------------- the folder */
 
-static void the_metrics_show_the_last_complete_export_and_what_the_last_one_lacks(void **state)
+static void the_metrics_show_the_last_complete_export_and_what_the_last_one_lacks(void **)
 {
-    (void)state;
     trouble.error = AREG_EIO;
     NIGHT(" --metrics m", EXIT_CODE_ERROR, "P", "");
     assert_contains(text_of("m"), "\nareg_backup_last_success_timestamp_seconds 0\n");
@@ -308,9 +290,8 @@ static void the_metrics_show_the_last_complete_export_and_what_the_last_one_lack
     assert_null(strstr(seen.said, "warning"));
 }
 
-static void the_metrics_show_that_a_folder_is_not_the_one_of_the_last_backup(void **state)
+static void the_metrics_show_that_a_folder_is_not_the_one_of_the_last_backup(void **)
 {
-    (void)state;
     NIGHT(" --metrics m", 0, "P", "1f");
     assert_int_equal(unlink(path_of(1)), 0);
     cluster.pools[0].key_count = 1;
@@ -336,9 +317,8 @@ static void write_table(const char *path, const char *format)
     write_text(path, text);
 }
 
-static void a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted(void **state)
+static void a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted(void **)
 {
-    (void)state;
     static const struct {
         const char *fstab;
         const char *mounts;
@@ -371,9 +351,8 @@ static void a_folder_is_refused_if_its_disk_of_fstab_is_not_mounted(void **state
     assert_int_equal(run_command("disk/new --force"), 0);
 }
 
-static void an_unusable_folder_is_refused_before_any_export(void **state)
+static void an_unusable_folder_is_refused_before_any_export(void **)
 {
-    (void)state;
     char path[PATH_MAX] = "";
     memset(path, 'x', sizeof path - 100);
     assert_int_equal(run_command(path), EXIT_CODE_USAGE);
@@ -385,9 +364,8 @@ static void an_unusable_folder_is_refused_before_any_export(void **state)
     assert_contains(seen.said, "cannot open folder");
 }
 
-static void the_index_stands_in_for_a_folder_that_cannot_be_listed(void **state)
+static void the_index_stands_in_for_a_folder_that_cannot_be_listed(void **)
 {
-    (void)state;
     trouble.hides_names = true;
     NIGHT(" --chain 1 --keep 1", 0, "P", "1f");
     NIGHT(" --chain 1 --keep 1", 0, "F", "2f");
@@ -403,9 +381,8 @@ static void the_index_stands_in_for_a_folder_that_cannot_be_listed(void **state)
     NIGHT("", EXIT_CODE_ERROR, "", "2f 3i notes");
 }
 
-static void a_folder_without_the_right_to_read_is_locked_by_a_file(void **state)
+static void a_folder_without_the_right_to_read_is_locked_by_a_file(void **)
 {
-    (void)state;
     assert_int_equal(mkdir("folder", 0700) | chmod("folder", 0333) | chmod(".", 0711), 0);
     setfsuid(65534); /* This takes root's rights to files away, and does nothing for other users. */
     DIR *folder = opendir("folder");
@@ -420,9 +397,8 @@ static void a_folder_without_the_right_to_read_is_locked_by_a_file(void **state)
     close(fd);
 }
 
-static void a_backup_needs_no_locks_but_a_usable_name(void **state)
+static void a_backup_needs_no_locks_but_a_usable_name(void **)
 {
-    (void)state;
     trouble.has_no_locks = trouble.hides_names = true;
     NIGHT("", 0, "P", "1f");
     const char *next = "folder/000002-21280611T085322Z-incremental.areg";
@@ -431,9 +407,8 @@ static void a_backup_needs_no_locks_but_a_usable_name(void **state)
     assert_contains(seen.said, "cannot create folder/000002");
 }
 
-static void the_index_keeps_the_peaks_and_ignores_what_is_cut_or_malformed(void **state)
+static void the_index_keeps_the_peaks_and_ignores_what_is_cut_or_malformed(void **)
 {
-    (void)state;
     static struct pool_peaks written;
     static struct pool_peaks peaks;
     char why[WHY_TEXT_BYTES];
@@ -472,9 +447,8 @@ static void make_folder(const char *kinds)
     }
 }
 
-static void a_restore_takes_the_newest_chain_with_a_complete_file(void **state)
+static void a_restore_takes_the_newest_chain_with_a_complete_file(void **)
 {
-    (void)state;
     static const struct {
         const char *kinds;
         const char *taken;
@@ -503,9 +477,8 @@ static void a_restore_takes_the_newest_chain_with_a_complete_file(void **state)
     }
 }
 
-static void without_memory_a_restore_gets_an_error_and_no_shorter_chain(void **state)
+static void without_memory_a_restore_gets_an_error_and_no_shorter_chain(void **)
 {
-    (void)state;
     char why[WHY_TEXT_BYTES];
     struct backup_files files;
     NIGHT("", 0, "P", "1f");
@@ -521,9 +494,8 @@ static void without_memory_a_restore_gets_an_error_and_no_shorter_chain(void **s
     }
 }
 
-static void other_words_than_one_folder_are_the_files_themselves(void **state)
+static void other_words_than_one_folder_are_the_files_themselves(void **)
 {
-    (void)state;
     static const char *const words[] = {"folder", "file", "absent"};
     char why[WHY_TEXT_BYTES];
     struct backup_files files;

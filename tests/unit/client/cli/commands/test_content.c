@@ -17,15 +17,13 @@
 static char dir[] = "/tmp/areg-content.XXXXXX";
 static char why[CONTENT_WHY_BYTES];
 
-static int make_dir(void **state)
+static int make_dir(void **)
 {
-    (void)state;
     return mkdtemp(dir) ? 0 : -1;
 }
 
-static int remove_dir(void **state)
+static int remove_dir(void **)
 {
-    (void)state;
     return rmdir(dir); /* fails if a temporary file was left behind */
 }
 
@@ -61,9 +59,8 @@ static struct areg_value *read_word(const char *word)
     return value;
 }
 
-static void a_word_is_its_own_value(void **state)
+static void a_word_is_its_own_value(void **)
 {
-    (void)state;
     static const char *const words[] = {"", "hello", "a@b", "--"};
     for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
         struct areg_value *value = read_word(words[i]);
@@ -73,9 +70,8 @@ static void a_word_is_its_own_value(void **state)
     }
 }
 
-static void files_of_every_size_make_the_way_in_and_out(void **state)
+static void files_of_every_size_make_the_way_in_and_out(void **)
 {
-    (void)state;
     struct random_source random = test_random();
     static const size_t sizes[] = {0, 1, 65535, 65536, 65537, 1u << 20, AREG_VALUE_BYTES_MAX};
     uint8_t *data = malloc(AREG_VALUE_BYTES_MAX);
@@ -98,9 +94,8 @@ static void files_of_every_size_make_the_way_in_and_out(void **state)
     free(data);
 }
 
-static void files_above_the_limit_are_refused(void **state)
+static void files_above_the_limit_are_refused(void **)
 {
-    (void)state;
     char path[64];
     char word[65] = "@";
     strcat(word, path_of("large", path));
@@ -115,9 +110,8 @@ static void files_above_the_limit_are_refused(void **state)
     assert_int_equal(content_read("@/dev/zero", &value, why), AREG_ETOOBIG); /* has no size, and no end */
 }
 
-static void files_that_can_not_be_read_are_named(void **state)
+static void files_that_can_not_be_read_are_named(void **)
 {
-    (void)state;
     struct areg_value *value;
     assert_int_equal(content_read("@/nonexistent", &value, why), AREG_EIO);
     assert_string_equal(why, "/nonexistent: No such file or directory");
@@ -162,9 +156,8 @@ static enum areg_error read_pipe(size_t bytes, struct areg_value **value)
     return error;
 }
 
-static void pipes_are_read_to_their_end_or_to_the_limit(void **state)
+static void pipes_are_read_to_their_end_or_to_the_limit(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 65536, 65537, 1000000};
     struct areg_value *value;
     for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -175,9 +168,8 @@ static void pipes_are_read_to_their_end_or_to_the_limit(void **state)
     assert_int_equal(read_pipe((size_t)AREG_VALUE_BYTES_MAX + 1, &value), AREG_ETOOBIG);
 }
 
-static void a_file_that_can_not_be_written_is_as_it_was(void **state)
+static void a_file_that_can_not_be_written_is_as_it_was(void **)
 {
-    (void)state;
     struct areg_value *value = read_word("new");
     assert_int_equal(content_write("/nonexistent/file", value, why), AREG_EIO);
     assert_string_equal(why, "/nonexistent/file: No such file or directory");
@@ -191,9 +183,8 @@ static void a_file_that_can_not_be_written_is_as_it_was(void **state)
     areg_value_free(value);
 }
 
-static void a_new_file_gets_the_usual_permissions(void **state)
+static void a_new_file_gets_the_usual_permissions(void **)
 {
-    (void)state;
     char path[64];
     const mode_t mask = umask(027);
     struct areg_value *value = read_word("v");
@@ -206,9 +197,8 @@ static void a_new_file_gets_the_usual_permissions(void **state)
     unlink(path);
 }
 
-static void a_file_keeps_its_permissions_and_a_link_stays_one(void **state)
+static void a_file_keeps_its_permissions_and_a_link_stays_one(void **)
 {
-    (void)state;
     char path[64];
     char link_path[64];
     struct areg_value *value = read_word("old");
@@ -229,9 +219,8 @@ static void a_file_keeps_its_permissions_and_a_link_stays_one(void **state)
     unlink(path);
 }
 
-static void a_name_of_a_descriptor_continues_the_file_behind_it(void **state)
+static void a_name_of_a_descriptor_continues_the_file_behind_it(void **)
 {
-    (void)state;
     char path[64];
     char link_path[64];
     char name[32];
@@ -253,9 +242,8 @@ static void a_name_of_a_descriptor_continues_the_file_behind_it(void **state)
     unlink(path);
 }
 
-static void a_link_without_a_target_and_a_fifo_stay_what_they_are(void **state)
+static void a_link_without_a_target_and_a_fifo_stay_what_they_are(void **)
 {
-    (void)state;
     char path[64];
     char link_path[64];
     char got[2];
@@ -277,9 +265,8 @@ static void a_link_without_a_target_and_a_fifo_stay_what_they_are(void **state)
     unlink(path);
 }
 
-static void a_written_file_is_flushed(void **state)
+static void a_written_file_is_flushed(void **)
 {
-    (void)state;
     char path[64];
     struct areg_value *value = read_word("v");
     flush_count = 0;

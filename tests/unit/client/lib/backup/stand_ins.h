@@ -91,19 +91,19 @@ WRAP(int, fsync, (int fd), -1, fd)
 WRAP(bool, replacement_inherit, (const struct file_target *target, int fd, enum owner_rule rule), false, target, fd,
      rule)
 
-__typeof__(read) __real_read, __wrap_read;
-__typeof__(write) __real_write, __wrap_write;
-__typeof__(pread) __real_pread, __wrap_pread;
-__typeof__(pwrite) __real_pwrite, __wrap_pwrite;
-__typeof__(fstat) __real_fstat, __wrap_fstat;
-__typeof__(fstatvfs) __wrap_fstatvfs;
-__typeof__(geteuid) __wrap_geteuid;
-__typeof__(sync_file_range) __wrap_sync_file_range;
-__typeof__(backup_export) __wrap_backup_export;
-__typeof__(backup_import) __wrap_backup_import;
+typeof(read) __real_read, __wrap_read;
+typeof(write) __real_write, __wrap_write;
+typeof(pread) __real_pread, __wrap_pread;
+typeof(pwrite) __real_pwrite, __wrap_pwrite;
+typeof(fstat) __real_fstat, __wrap_fstat;
+typeof(fstatvfs) __wrap_fstatvfs;
+typeof(geteuid) __wrap_geteuid;
+typeof(sync_file_range) __wrap_sync_file_range;
+typeof(backup_export) __wrap_backup_export;
+typeof(backup_import) __wrap_backup_import;
 
 /* Other threads use these two for their own purposes. */
-static _Thread_local bool is_test_thread;
+static thread_local bool is_test_thread;
 
 ssize_t __wrap_read(int fd, void *to, size_t bytes)
 {

@@ -31,9 +31,8 @@ static void begin(unsigned faults, const char *values_path)
     assert_true(handle_backup_begin(&own, 0, NULL, NULL, NULL));
 }
 
-static int end(void **state)
+static int end(void **)
 {
-    (void)state;
     handle_backup_fini(&own);
     const bool is_outside = client->call_depth == 0;
     areg_close(client);
@@ -50,9 +49,8 @@ static struct machine *begin_call(const struct areg_call_request *request)
     return call;
 }
 
-static void the_journal_of_a_pool_shows_its_open_import(void **state)
+static void the_journal_of_a_pool_shows_its_open_import(void **)
 {
-    (void)state;
     static const struct pool absent = {.name = "absent", .shard_first = POOL_SHARD_SPAN, .shard_count = 1};
     static struct journal journal;
     struct restore_state found = {0};
@@ -68,9 +66,8 @@ static void the_journal_of_a_pool_shows_its_open_import(void **state)
     assert_false(found.is_open);
 }
 
-static void silent_hosts_are_a_failure(void **state)
+static void silent_hosts_are_a_failure(void **)
 {
-    (void)state;
     begin(LOCAL_SILENT, "");
     backup->timeout_ms = 1;
     assert_null(backup_cluster(backup));
@@ -78,9 +75,8 @@ static void silent_hosts_are_a_failure(void **state)
     assert_string_not_equal(backup->report.detail, "");
 }
 
-static void values_are_encrypted_and_decrypted_with_the_keys_of_the_handle(void **state)
+static void values_are_encrypted_and_decrypted_with_the_keys_of_the_handle(void **)
 {
-    (void)state;
     static const uint8_t too_much[1];
     write_file("ring", "key = \"%064d\";", 1);
     begin(0, "ring");
@@ -99,9 +95,8 @@ static void values_are_encrypted_and_decrypted_with_the_keys_of_the_handle(void 
     assert_int_equal(value.bytes, 0);
 }
 
-static void a_refused_call_has_a_detail(void **state)
+static void a_refused_call_has_a_detail(void **)
 {
-    (void)state;
     struct machine *call;
     const char *detail = "";
     begin(0, "");
@@ -111,9 +106,8 @@ static void a_refused_call_has_a_detail(void **state)
 }
 
 /* A canceled writer closes its upload. A dropped call never uses its request again. */
-static void a_freed_call_is_canceled_if_it_changes_an_object_and_otherwise_dropped(void **state)
+static void a_freed_call_is_canceled_if_it_changes_an_object_and_otherwise_dropped(void **)
 {
-    (void)state;
     static const enum areg_call_kind kinds[] = {AREG_CALL_INCREMENT, AREG_CALL_OBJECT_DELETE, AREG_CALL_OBJECT_WRITE};
     begin(LOCAL_SILENT, "");
     for (size_t i = 0; i < COUNT_OF(kinds); i++) {
@@ -127,9 +121,8 @@ static void a_freed_call_is_canceled_if_it_changes_an_object_and_otherwise_dropp
     }
 }
 
-static void calls_go_on_while_a_file_is_read_until_the_backup_fails(void **state)
+static void calls_go_on_while_a_file_is_read_until_the_backup_fails(void **)
 {
-    (void)state;
     struct file_source file = {0};
     uint8_t byte;
     begin(0, "");
@@ -150,9 +143,8 @@ static void calls_go_on_while_a_file_is_read_until_the_backup_fails(void **state
     own.driver.free_call(backup, call);
 }
 
-static void the_descriptor_shows_a_call_that_has_ended_during_the_backup(void **state)
+static void the_descriptor_shows_a_call_that_has_ended_during_the_backup(void **)
 {
-    (void)state;
     struct areg_call *call;
     struct areg_call_request reported = count_up;
     reported.flags = AREG_CALL_REPORT;
@@ -166,9 +158,8 @@ static void the_descriptor_shows_a_call_that_has_ended_during_the_backup(void **
     areg_call_free(call);
 }
 
-static void a_backup_ends_in_the_child_of_a_fork(void **state)
+static void a_backup_ends_in_the_child_of_a_fork(void **)
 {
-    (void)state;
     int status;
     begin(0, "");
     const pid_t child = fork();

@@ -81,9 +81,8 @@ static void assert_failure(enum areg_error error, const char *text)
 
 static unsigned first_open_count;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     visit_files(true);
     memset(&world, 0, sizeof world);
     world.is_watched = is_test_thread = true;
@@ -92,9 +91,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     world.is_watched = false;
     return open_count() == first_open_count ? 0 : -1;
 }
@@ -121,9 +119,8 @@ static void interrupt_at_once(void)
     owner.progress_ns = 1;
 }
 
-static void a_source_repeats_an_interrupted_read_and_reports_other_errors(void **state)
+static void a_source_repeats_an_interrupted_read_and_reports_other_errors(void **)
 {
-    (void)state;
     write_file("in", "abc");
     static const int errors[] = {EINTR, EAGAIN, EIO};
     for (size_t i = 0; i < 2 * COUNT_OF(errors); i++) {
@@ -156,9 +153,8 @@ static void a_source_repeats_an_interrupted_read_and_reports_other_errors(void *
     assert_failure(AREG_EIO, "cannot open the input: Bad file descriptor");
 }
 
-static void a_source_tells_a_size_beyond_4_gib(void **state)
+static void a_source_tells_a_size_beyond_4_gib(void **)
 {
-    (void)state;
     struct file_source file = {0};
     write_file("in", "abc");
     assert_int_equal(truncate("in", 5 * GIB), 0);
@@ -166,9 +162,8 @@ static void a_source_tells_a_size_beyond_4_gib(void **state)
     file_source_close(&file);
 }
 
-static void a_pipe_stays_open_and_its_waits_can_be_interrupted(void **state)
+static void a_pipe_stays_open_and_its_waits_can_be_interrupted(void **)
 {
-    (void)state;
     static uint8_t bytes[3 * PIPE_BUF];
     int fds[2];
     struct file_source input = {0};
@@ -210,9 +205,8 @@ static bool export_text(const char *path, const char *text, const char *why_kept
     return is_done;
 }
 
-static void a_failure_never_costs_the_former_file_and_a_full_disk_gets_its_room_back(void **state)
+static void a_failure_never_costs_the_former_file_and_a_full_disk_gets_its_room_back(void **)
 {
-    (void)state;
     static const struct {
         const char *failing;
         unsigned passed_count;
@@ -250,9 +244,8 @@ static void a_failure_never_costs_the_former_file_and_a_full_disk_gets_its_room_
     assert_non_null(strstr(world.calls, "fsync rename fsync "));
 }
 
-static void a_former_file_is_kept_on_request_unless_it_is_empty(void **state)
+static void a_former_file_is_kept_on_request_unless_it_is_empty(void **)
 {
-    (void)state;
     assert_true(export_text("out", "", "is rare"));
     assert_true(export_text("out", "1", "is rare"));
     assert_files("out=1 ");
@@ -270,9 +263,8 @@ static void a_former_file_is_kept_on_request_unless_it_is_empty(void **state)
     assert_failure(AREG_EIO, "cannot keep the former out");
 }
 
-static void the_longer_of_two_interrupted_exports_is_the_salvage(void **state)
+static void the_longer_of_two_interrupted_exports_is_the_salvage(void **)
 {
-    (void)state;
     static const char *const rows[][3] = {{NULL, NULL, ""}, {"", NULL, ""},    {"a", NULL, "a"},
                                           {NULL, "b", "b"}, {"aa", "b", "aa"}, {"a", "b", "b"}};
     struct file_sink file;
@@ -309,9 +301,8 @@ static void the_longer_of_two_interrupted_exports_is_the_salvage(void **state)
     file_sink_close(&file);
 }
 
-static void the_interrupted_export_of_another_user_is_no_salvage(void **state)
+static void the_interrupted_export_of_another_user_is_no_salvage(void **)
 {
-    (void)state;
     struct file_sink file;
     write_file("out.partial.old", "forged");
     world.has_other_owner = true;
@@ -321,9 +312,8 @@ static void the_interrupted_export_of_another_user_is_no_salvage(void **state)
     file_sink_close(&file);
 }
 
-static void an_export_that_has_its_name_leaves_the_files_of_the_next_one_alone(void **state)
+static void an_export_that_has_its_name_leaves_the_files_of_the_next_one_alone(void **)
 {
-    (void)state;
     struct file_sink file;
     file_sink_init(&file, &owner, "out", -1);
     assert_true(file.sink.begin(&file.sink) && file.sink.append(&file.sink, text_slice("new")));
@@ -347,9 +337,8 @@ static void begin_third_export(void)
     write_file("out.partial", "third");
 }
 
-static void a_partial_file_that_another_export_has_just_finished_is_left_alone(void **state)
+static void a_partial_file_that_another_export_has_just_finished_is_left_alone(void **)
 {
-    (void)state;
     for (unsigned has_third = 0; has_third < 2; has_third++) {
         write_file("out.partial", "other");
         fail_once("flock", 0);
@@ -370,9 +359,8 @@ static const char *long_path(size_t bytes)
     return path;
 }
 
-static void a_sink_that_cannot_be_opened_says_why(void **state)
+static void a_sink_that_cannot_be_opened_says_why(void **)
 {
-    (void)state;
     assert_int_equal(symlink("loop", "loop"), 0);
     static const char *const rows[][2] = {{"loop", "cannot open loop"},
                                           {".", "cannot open .: Is a directory"},
@@ -397,9 +385,8 @@ static void a_sink_that_cannot_be_opened_says_why(void **state)
     assert_files("out=1 out.partial=2 ");
 }
 
-static void a_redirected_file_is_flushed_and_the_disk_writes_behind(void **state)
+static void a_redirected_file_is_flushed_and_the_disk_writes_behind(void **)
 {
-    (void)state;
     static uint8_t bytes[4 << 20];
     struct file_sink file;
     const int fd = open("out", O_WRONLY | O_CREAT, 0600);
@@ -432,9 +419,8 @@ static bool open_spool(const char *partial_path)
     return spool->truncate(spool, 0);
 }
 
-static void a_spool_is_like_an_array(void **state)
+static void a_spool_is_like_an_array(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 1000, BUFFER_BYTES - 1, BUFFER_BYTES, BUFFER_BYTES + 1};
     static uint8_t noise[2 * BUFFER_BYTES];
     static uint8_t model[8 * BUFFER_BYTES];
@@ -474,9 +460,8 @@ static void a_spool_is_like_an_array(void **state)
     file_spool_close(&spool_file);
 }
 
-static void a_spool_goes_beyond_4_gib(void **state)
+static void a_spool_goes_beyond_4_gib(void **)
 {
-    (void)state;
     static uint8_t bytes[4 << 20];
     assert_true(open_spool("out.partial"));
     world.moves_no_data = true;
@@ -489,9 +474,8 @@ static void a_spool_goes_beyond_4_gib(void **state)
     file_spool_close(&spool_file);
 }
 
-static void every_failure_of_a_spool_is_reported(void **state)
+static void every_failure_of_a_spool_is_reported(void **)
 {
-    (void)state;
     static uint8_t bytes[BUFFER_BYTES + 1];
     bool has_failed = true;
     for (unsigned passed_count = 0; has_failed; passed_count++) {
@@ -512,9 +496,8 @@ static void every_failure_of_a_spool_is_reported(void **state)
     }
 }
 
-static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **state)
+static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **)
 {
-    (void)state;
     assert_false(open_spool("absent/out.partial"));
     assert_failure(AREG_EIO, "cannot create a temporary file in absent/: No such file or directory");
     file_spool_close(&spool_file);
@@ -553,9 +536,8 @@ static void a_spool_lies_beside_the_export_and_leaves_room_for_it(void **state)
 
 /* ---------------------------------------------------------------- options and reports */
 
-static void options_are_checked_before_anything_runs(void **state)
+static void options_are_checked_before_anything_runs(void **)
 {
-    (void)state;
     enum { SIZE = sizeof(struct areg_export_options), CONSISTENT = AREG_EXPORT_CONSISTENT };
     static const char prefix[AREG_KEY_BYTES_MAX + 1];
     static const struct {
@@ -590,9 +572,8 @@ static void options_are_checked_before_anything_runs(void **state)
     assert_int_equal(setup.bytes + world.run_count, 0);
 }
 
-static void options_reach_the_procedure_as_far_as_their_struct_goes(void **state)
+static void options_reach_the_procedure_as_far_as_their_struct_goes(void **)
 {
-    (void)state;
     static const char prefix[AREG_KEY_BYTES_MAX];
     struct areg_export_options options = {
         .prefix = prefix, .prefix_bytes = sizeof prefix, .pool = "p", .since = "/dev/null", .flags = UINT64_MAX};
@@ -629,9 +610,8 @@ static void write_export(struct backup *backup)
     assert_true(sink->begin(sink) && sink->append(sink, text_slice("new")) && sink->commit(sink, NULL));
 }
 
-static void the_procedure_writes_to_the_path_of_the_call(void **state)
+static void the_procedure_writes_to_the_path_of_the_call(void **)
 {
-    (void)state;
     world.procedure = write_export;
     assert_int_equal(areg_export(NULL, "out", NULL, NULL), AREG_OK);
     assert_files("out=new ");
@@ -643,9 +623,8 @@ static void fill_report(struct backup *backup)
     backup->report.id = backup->report.flags = backup->report.pause_ms = 7;
 }
 
-static void a_report_is_filled_as_far_as_its_struct_goes(void **state)
+static void a_report_is_filled_as_far_as_its_struct_goes(void **)
 {
-    (void)state;
     static const size_t sizes[] = {0, offsetof(struct areg_backup_report, pause_ms),
                                    sizeof(struct areg_backup_report) + 8};
     world.procedure = fill_report;
@@ -666,9 +645,8 @@ static bool count_progress(const struct areg_backup_report *report, void *arg)
     return true;
 }
 
-static void progress_is_shown_only_when_it_is_wanted_and_due(void **state)
+static void progress_is_shown_only_when_it_is_wanted_and_due(void **)
 {
-    (void)state;
     owner.progress_ns = 1;
     assert_true(backup_tick(&owner.backup));
     owner.progress = interrupt;
@@ -718,9 +696,8 @@ static void export_in_callback(const struct areg_result *result, void *arg)
     world.procedure = NULL;
 }
 
-static void the_handle_goes_on_while_a_file_is_awaited_and_gets_the_failure(void **state)
+static void the_handle_goes_on_while_a_file_is_awaited_and_gets_the_failure(void **)
 {
-    (void)state;
     struct areg_client *client;
     unsigned progress_count = 0;
     const struct areg_export_options options = {

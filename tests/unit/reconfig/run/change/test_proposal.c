@@ -58,9 +58,8 @@ static void carry_out(struct fixture *fixture, struct proposal *proposal, uint64
     }
 }
 
-static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
+static void a_change_is_made_in_every_shard_that_it_concerns(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code;
@@ -75,9 +74,8 @@ static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
     fixture_destroy(fixture);
 }
 
-static void shards_where_it_was_made_before_are_left_out(void **state)
+static void shards_where_it_was_made_before_are_left_out(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
@@ -96,9 +94,8 @@ static void shards_where_it_was_made_before_are_left_out(void **state)
     fixture_destroy(fixture);
 }
 
-static void one_shard_that_refuses_it_refuses_all(void **state)
+static void one_shard_that_refuses_it_refuses_all(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     assert_fails(fixture, "recode rs:5,2", EXIT_CODE_REFUSED); /* pool b has three hosts */
     assert_fails(fixture, "remove s7", EXIT_CODE_REFUSED);
@@ -106,9 +103,8 @@ static void one_shard_that_refuses_it_refuses_all(void **state)
     fixture_destroy(fixture);
 }
 
-static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
+static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     fixture->shards.at[1].has_pending = true;
     fixture->shards.at[1].pending = fixture->shards.at[1].current;
@@ -125,9 +121,8 @@ static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
     fixture_destroy(fixture);
 }
 
-static void only_hosts_without_any_shard_may_be_discarded(void **state)
+static void only_hosts_without_any_shard_may_be_discarded(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
@@ -142,9 +137,8 @@ static void only_hosts_without_any_shard_may_be_discarded(void **state)
     fixture_destroy(fixture);
 }
 
-static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
+static void undo_goes_back_in_the_shards_of_the_last_change(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
@@ -174,9 +168,8 @@ static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
     fixture_destroy(fixture);
 }
 
-static void undo_needs_to_know_what_was_before(void **state)
+static void undo_needs_to_know_what_was_before(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
@@ -190,9 +183,8 @@ static void undo_needs_to_know_what_was_before(void **state)
     fixture_destroy(fixture);
 }
 
-static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
+static void a_pool_ignores_words_about_hosts_of_other_pools(void **)
 {
-    (void)state;
     struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code;
@@ -215,9 +207,8 @@ static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
     fixture_destroy(fixture);
 }
 
-static void a_change_that_one_pool_has_made_can_be_repeated_for_the_others(void **state)
+static void a_change_that_one_pool_has_made_can_be_repeated_for_the_others(void **)
 {
-    (void)state;
     static const char line[] = "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1";
     struct fixture *fixture = fixture_create();
     struct proposal proposal;

@@ -55,9 +55,8 @@ static bool is_proven(void)
     return reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, HOST_MAX, 100, why, sizeof why);
 }
 
-static void hosts_that_reach_a_quorum_of_both_are_enough(void **state)
+static void hosts_that_reach_a_quorum_of_both_are_enough(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:3", "124");
     assert_true(is_proven());
     assert_string_equal(why, "");
@@ -67,18 +66,16 @@ static void hosts_that_reach_a_quorum_of_both_are_enough(void **state)
     assert_true(is_proven());
 }
 
-static void a_new_host_that_does_not_reach_the_old_ones_is_named_with_them(void **state)
+static void a_new_host_that_does_not_reach_the_old_ones_is_named_with_them(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:3", "456");
     set_heard(5, "1467", 0);
     assert_false(is_proven());
     assert_string_equal(why, "s5 cannot reach s2 at tcp://h2:1, s3 at tcp://h3:1");
 }
 
-static void a_new_host_that_others_do_not_reach_is_named_by_them(void **state)
+static void a_new_host_that_others_do_not_reach_is_named_by_them(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:4", "1235");
     set_heard(1, "23", 0);
     set_heard(2, "13", 0);
@@ -93,9 +90,8 @@ static void a_new_host_that_others_do_not_reach_is_named_by_them(void **state)
     assert_string_equal(why, "s6 cannot reach s3 at tcp://h3:1, s4 at tcp://h4:1, s5 at tcp://h5:1");
 }
 
-static void what_was_heard_too_long_ago_or_under_another_name_does_not_count(void **state)
+static void what_was_heard_too_long_ago_or_under_another_name_does_not_count(void **)
 {
-    (void)state;
     open_change("repl:1", "1", "repl:1", "2");
     set_heard(2, "1", 101);
     assert_false(is_proven());
@@ -105,9 +101,8 @@ static void what_was_heard_too_long_ago_or_under_another_name_does_not_count(voi
     assert_false(is_proven());
 }
 
-static void hosts_of_earlier_releases_are_believed(void **state)
+static void hosts_of_earlier_releases_are_believed(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:3", "456");
     set_heard(5, NULL, 0);
     assert_true(is_proven());
@@ -118,9 +113,8 @@ static void hosts_of_earlier_releases_are_believed(void **state)
     assert_true(is_proven());
 }
 
-static void one_that_does_not_answer_proves_nothing(void **state)
+static void one_that_does_not_answer_proves_nothing(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:3", "124");
     host_set_status(&hosts[4], NULL);
     assert_false(is_proven());
@@ -130,9 +124,8 @@ static void one_that_does_not_answer_proves_nothing(void **state)
     assert_string_equal(why, "s1 cannot reach s4 at tcp://h4:1; s2 cannot reach s4 at tcp://h4:1");
 }
 
-static void a_list_without_room_is_cut(void **state)
+static void a_list_without_room_is_cut(void **)
 {
-    (void)state;
     open_change("repl:3", "123", "repl:3", "456");
     for (unsigned i = 4; i <= 6; i++)
         set_heard(i, "", 0);

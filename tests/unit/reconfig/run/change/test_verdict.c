@@ -23,9 +23,8 @@ static struct run run_in(struct shard *shard, enum reconfigure_step step, enum a
     };
 }
 
-static void what_may_have_taken_effect_is_unknown_whatever_step_was_seen_last(void **state)
+static void what_may_have_taken_effect_is_unknown_whatever_step_was_seen_last(void **)
 {
-    (void)state;
     for (enum reconfigure_step step = RECONFIGURE_LOOKING; step <= RECONFIGURE_PROPOSING; step++) {
         for (enum run_end end = RUN_END_OWN; end <= RUN_END_STUCK; end++) {
             struct shard shard;
@@ -41,9 +40,8 @@ static void what_may_have_taken_effect_is_unknown_whatever_step_was_seen_last(vo
     }
 }
 
-static void nothing_was_changed_only_before_it_was_proposed(void **state)
+static void nothing_was_changed_only_before_it_was_proposed(void **)
 {
-    (void)state;
     static const enum areg_error errors[] = {AREG_EUNAVAIL, AREG_ECANCELED, AREG_ENOMEM, AREG_EMAYBE};
     for (enum reconfigure_step step = RECONFIGURE_LOOKING; step <= RECONFIGURE_FINALIZING; step++) {
         for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
@@ -57,9 +55,8 @@ static void nothing_was_changed_only_before_it_was_proposed(void **state)
     }
 }
 
-static void what_is_decided_goes_on_by_itself_only_once_registers_are_moved(void **state)
+static void what_is_decided_goes_on_by_itself_only_once_registers_are_moved(void **)
 {
-    (void)state;
     for (enum reconfigure_step step = RECONFIGURE_INSTALLING; step <= RECONFIGURE_FINALIZING; step++) {
         struct shard shard;
         struct run run = run_in(&shard, step, AREG_ECANCELED);
@@ -72,9 +69,8 @@ static void what_is_decided_goes_on_by_itself_only_once_registers_are_moved(void
     }
 }
 
-static void what_was_decided_unseen_is_pending_if_it_is_ours(void **state)
+static void what_was_decided_unseen_is_pending_if_it_is_ours(void **)
 {
-    (void)state;
     struct shard shard;
     struct run run = run_in(&shard, RECONFIGURE_JOINING, AREG_ECANCELED);
     shard.has_pending = true;
@@ -87,9 +83,8 @@ static void what_was_decided_unseen_is_pending_if_it_is_ours(void **state)
     assert_string_equal(verdict_of(&run).outcome, "pending");
 }
 
-static void a_transfer_that_rests_is_not_said_to_go_on(void **state)
+static void a_transfer_that_rests_is_not_said_to_go_on(void **)
 {
-    (void)state;
     struct shard shard;
     struct run run = run_in(&shard, RECONFIGURE_TRANSFERRING, AREG_EUNAVAIL);
     run.end = RUN_END_PAUSED;
@@ -97,9 +92,8 @@ static void a_transfer_that_rests_is_not_said_to_go_on(void **state)
     assert_non_null(strstr(verdict_of(&run).consequence, "areg-reconfig resume"));
 }
 
-static void registers_that_are_stuck_end_like_other_stalls_but_are_not_said_to_be_safe(void **state)
+static void registers_that_are_stuck_end_like_other_stalls_but_are_not_said_to_be_safe(void **)
 {
-    (void)state;
     struct shard shard;
     struct run run = run_in(&shard, RECONFIGURE_TRANSFERRING, AREG_EUNAVAIL);
     run.end = RUN_END_UNANSWERED;
@@ -114,9 +108,8 @@ static void registers_that_are_stuck_end_like_other_stalls_but_are_not_said_to_b
     assert_null(strstr(verdict.consequence, "no data is lost"));
 }
 
-static void other_ends_have_codes_of_their_own(void **state)
+static void other_ends_have_codes_of_their_own(void **)
 {
-    (void)state;
     struct shard shard;
     struct run run = run_in(&shard, RECONFIGURE_LOOKING, AREG_OK);
     assert_string_equal(verdict_of(&run).outcome, "finalized");
@@ -133,9 +126,8 @@ static void other_ends_have_codes_of_their_own(void **state)
     assert_string_equal(verdict_of(&run).outcome, "not_begun");
 }
 
-static void a_rescue_that_leaves_a_change_pending_is_not_finalized_and_blames_no_host(void **state)
+static void a_rescue_that_leaves_a_change_pending_is_not_finalized_and_blames_no_host(void **)
 {
-    (void)state;
     struct shard shard;
     struct run run = run_in(&shard, RECONFIGURE_LOOKING, AREG_OK);
     run.rescue = &(struct rescue){0};

@@ -21,9 +21,8 @@ static void make_workers(struct workers *workers, const uint32_t *stuck_counts, 
     }
 }
 
-static void hosts_that_tell_of_stuck_registers_are_named_with_how_many(void **state)
+static void hosts_that_tell_of_stuck_registers_are_named_with_how_many(void **)
 {
-    (void)state;
     struct workers workers;
     char text[256];
     make_workers(&workers, (uint32_t[]){0, 3, 0, 1}, 4);
@@ -35,9 +34,8 @@ static void hosts_that_tell_of_stuck_registers_are_named_with_how_many(void **st
     assert_string_equal(text, "");
 }
 
-static void what_a_host_has_not_told_now_is_not_counted(void **state)
+static void what_a_host_has_not_told_now_is_not_counted(void **)
 {
-    (void)state;
     struct workers workers;
     char text[256];
     make_workers(&workers, (uint32_t[]){2, 2, 2}, 3);
@@ -47,9 +45,8 @@ static void what_a_host_has_not_told_now_is_not_counted(void **state)
     assert_string_equal(text, "s2: 2 registers cannot be moved: see its log");
 }
 
-static void a_list_without_room_is_cut(void **state)
+static void a_list_without_room_is_cut(void **)
 {
-    (void)state;
     struct workers workers;
     char whole[512];
     make_workers(&workers, (uint32_t[]){1, 20, 300}, 3);

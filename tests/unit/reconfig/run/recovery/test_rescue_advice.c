@@ -41,9 +41,8 @@ static const char *advised(void)
     return command + strlen(program);
 }
 
-static void the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_stages(void **state)
+static void the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_stages(void **)
 {
-    (void)state;
     static const uint32_t order[] = {MAP_SHARD, 0, 1};
     rescued_open();
     stop("45");
@@ -57,9 +56,8 @@ static void the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_sta
     }
 }
 
-static void without_a_map_the_shards_that_have_not_begun_get_the_same_successors(void **state)
+static void without_a_map_the_shards_that_have_not_begun_get_the_same_successors(void **)
 {
-    (void)state;
     rescued_open_without_map();
     stop("45");
     begin_change(0, "rs:5,3", "12378", RESCUE_REASON);
@@ -68,9 +66,8 @@ static void without_a_map_the_shards_that_have_not_begun_get_the_same_successors
     assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5=s8@tcp://h:8");
 }
 
-static void a_host_that_was_rebuilt_stays_named_until_the_map_has_it(void **state)
+static void a_host_that_was_rebuilt_stays_named_until_the_map_has_it(void **)
 {
-    (void)state;
     rescued_open();
     empty("45");
     for (const struct shard *shard = rescued.shards; shard->shard != MEDIA; shard++) {
@@ -80,9 +77,8 @@ static void a_host_that_was_rebuilt_stays_named_until_the_map_has_it(void **stat
     assert_string_equal(advised(), "rescue s4=s4 s5=s5 --force");
 }
 
-static void a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map(void **state)
+static void a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map(void **)
 {
-    (void)state;
     rescued_open();
     for (const struct shard *shard = rescued.shards; shard->shard != MEDIA; shard++) {
         begin_change(shard->shard, shard->shard == MAP_SHARD ? "repl:5" : "rs:5,3", "12345", RESCUE_REASON_FORCED);
@@ -103,9 +99,8 @@ static void a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raise
     assert_int_equal(findings_worst_health(&rescued.view), HEALTH_GOOD);
 }
 
-static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **state)
+static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **)
 {
-    (void)state;
     rescued_open();
     stop("45");
     begin_change(0, "repl:3", "123", RESCUE_REASON);
@@ -121,9 +116,8 @@ static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **st
     assert_string_equal(advised(), "rescue s4 s5 --code repl:3 --pool default");
 }
 
-static void a_code_for_more_hosts_than_the_map_has_left_is_not_kept(void **state)
+static void a_code_for_more_hosts_than_the_map_has_left_is_not_kept(void **)
 {
-    (void)state;
     rescued_open();
     stop("45");
     begin_change(0, "rs:4,2", "1237", RESCUE_REASON);
@@ -131,9 +125,8 @@ static void a_code_for_more_hosts_than_the_map_has_left_is_not_kept(void **state
     assert_null(strstr(advised(), "--code"));
 }
 
-static void a_smaller_code_removes_no_host_that_another_pool_needs(void **state)
+static void a_smaller_code_removes_no_host_that_another_pool_needs(void **)
 {
-    (void)state;
     rescued_open();
     empty("14");
     begin_change(0, "repl:3", "235", RESCUE_REASON);
@@ -146,9 +139,8 @@ static void a_smaller_code_removes_no_host_that_another_pool_needs(void **state)
     assert_string_equal(advised(), "rescue s1=s1 --code repl:2 --pool default --force");
 }
 
-static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(void **state)
+static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(void **)
 {
-    (void)state;
     rescued_open();
     stop("5");
     begin_change(0, "rs:5,3", "12346", RESCUE_REASON);
@@ -157,9 +149,8 @@ static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(
     assert_string_equal(advised(), "rescue s5");
 }
 
-static void a_successor_is_not_a_host_that_a_pool_in_the_making_has_beside_the_lost_one(void **state)
+static void a_successor_is_not_a_host_that_a_pool_in_the_making_has_beside_the_lost_one(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     struct map_pool *media = &map->pools[map_pool_named(map, "media") - map->pools];
@@ -172,9 +163,8 @@ static void a_successor_is_not_a_host_that_a_pool_in_the_making_has_beside_the_l
     assert_string_equal(advised(), "rescue s5=NEW@ADDRESS");
 }
 
-static void a_successor_that_is_lost_too_is_replaced(void **state)
+static void a_successor_that_is_lost_too_is_replaced(void **)
 {
-    (void)state;
     rescued_open();
     stop("45");
     begin_change(0, "rs:5,3", "12378", RESCUE_REASON);
@@ -183,9 +173,8 @@ static void a_successor_that_is_lost_too_is_replaced(void **state)
     assert_non_null(strstr(text, "start a new host"));
 }
 
-static void a_lost_host_is_named_if_the_map_wants_it_as_a_member(void **state)
+static void a_lost_host_is_named_if_the_map_wants_it_as_a_member(void **)
 {
-    (void)state;
     rescued_open();
     select_pool("default");
     stop("456");
@@ -194,9 +183,8 @@ static void a_lost_host_is_named_if_the_map_wants_it_as_a_member(void **state)
     assert_non_null(strstr(advised(), " s6"));
 }
 
-static void a_wanted_host_that_is_down_is_started_before_a_rescue_names_it(void **state)
+static void a_wanted_host_that_is_down_is_started_before_a_rescue_names_it(void **)
 {
-    (void)state;
     rescued_open();
     select_pool("default");
     empty("45");
@@ -205,9 +193,8 @@ static void a_wanted_host_that_is_down_is_started_before_a_rescue_names_it(void 
     assert_non_null(strstr(printed(NULL), "next: bring back s6"));
 }
 
-static void a_replacement_names_a_lost_host_that_is_no_member_yet(void **state)
+static void a_replacement_names_a_lost_host_that_is_no_member_yet(void **)
 {
-    (void)state;
     rescued_open();
     select_pool("default");
     map_pool_named(rescued.view.shards.map, "default")->shards[0].members[0] = 5;
@@ -220,9 +207,8 @@ static void a_replacement_names_a_lost_host_that_is_no_member_yet(void **state)
     assert_string_equal(advised(), "apply replace s4 s4 replace s6 s6");
 }
 
-static void nobody_is_told_to_wait_for_a_transfer_to_a_lost_host(void **state)
+static void nobody_is_told_to_wait_for_a_transfer_to_a_lost_host(void **)
 {
-    (void)state;
     rescued_open();
     select_pool("default");
     for (unsigned i = 0; i < 2; i++)
@@ -233,9 +219,8 @@ static void nobody_is_told_to_wait_for_a_transfer_to_a_lost_host(void **state)
     assert_non_null(strstr(printed(NULL), "next: bring back s6"));
 }
 
-static void a_host_is_not_removed_while_a_pool_in_the_making_needs_it(void **state)
+static void a_host_is_not_removed_while_a_pool_in_the_making_needs_it(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     map->pools[0].is_on_all = true;
@@ -249,9 +234,8 @@ static void a_host_is_not_removed_while_a_pool_in_the_making_needs_it(void **sta
     assert_string_equal(advised(), "apply replace s4 NEW@ADDRESS");
 }
 
-static void a_rescue_does_not_count_on_a_spare_host_that_is_down(void **state)
+static void a_rescue_does_not_count_on_a_spare_host_that_is_down(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     const struct member spare = member_of('7');
@@ -263,9 +247,8 @@ static void a_rescue_does_not_count_on_a_spare_host_that_is_down(void **state)
     assert_string_equal(advised(), "rescue s4=NEW@ADDRESS s5=NEW@ADDRESS");
 }
 
-static void an_empty_host_is_rebuilt_while_another_is_down_if_a_write_quorum_serves(void **state)
+static void an_empty_host_is_rebuilt_while_another_is_down_if_a_write_quorum_serves(void **)
 {
-    (void)state;
     rescued_open();
     stop("6");
     empty("4");
@@ -281,9 +264,8 @@ static void an_empty_host_is_rebuilt_while_another_is_down_if_a_write_quorum_ser
     assert_null(strstr(printed(NULL), "need not wait"));
 }
 
-static void a_dead_machine_is_replaced_as_a_whole(void **state)
+static void a_dead_machine_is_replaced_as_a_whole(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     strcpy(map->hosts[4].address, "tcp://10.0.0.3:5");
@@ -297,9 +279,8 @@ static void a_dead_machine_is_replaced_as_a_whole(void **state)
     assert_null(strstr(printed(NULL), "machine"));
 }
 
-static void a_host_that_serves_is_never_named(void **state)
+static void a_host_that_serves_is_never_named(void **)
 {
-    (void)state;
     rescued_open();
     begin_change(0, "rs:5,3", "12346", RESCUE_REASON);
     assert_string_equal(advised(), "rescue");
@@ -307,9 +288,8 @@ static void a_host_that_serves_is_never_named(void **state)
     assert_string_equal(advised(), "progress");
 }
 
-static void a_rescue_that_waits_for_lost_registers_is_not_left_to_resume(void **state)
+static void a_rescue_that_waits_for_lost_registers_is_not_left_to_resume(void **)
 {
-    (void)state;
     rescued_open();
     begin_change(0, "rs:5,3", "12345", RESCUE_REASON);
     report("1", "\"transfers\":{\"0/c2\":\"stuck\"}");
@@ -317,9 +297,8 @@ static void a_rescue_that_waits_for_lost_registers_is_not_left_to_resume(void **
     assert_non_null(strstr(text, "to list the lost registers"));
 }
 
-static void with_a_map_a_host_is_replaced_in_all_pools(void **state)
+static void with_a_map_a_host_is_replaced_in_all_pools(void **)
 {
-    (void)state;
     rescued_open();
     select_pool("default");
     empty("4");
@@ -328,9 +307,8 @@ static void with_a_map_a_host_is_replaced_in_all_pools(void **state)
     assert_string_equal(advised(), "rescue s4=s4 s5=s5 --pool default");
 }
 
-static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state)
+static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     struct config *first = &shard_at(MEDIA)->current;
@@ -351,18 +329,16 @@ static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state
     assert_string_equal(advised(), "resume");
 }
 
-static void an_empty_host_is_rebuilt_although_the_map_has_never_seen_its_directory(void **state)
+static void an_empty_host_is_rebuilt_although_the_map_has_never_seen_its_directory(void **)
 {
-    (void)state;
     rescued_open();
     rescued.view.shards.map->hosts[5].incarnation = 0;
     empty("6");
     assert_string_equal(advised(), "apply replace s6 s6");
 }
 
-static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard(void **state)
+static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard(void **)
 {
-    (void)state;
     rescued_open();
     empty("4");
     stop("5");
@@ -371,9 +347,8 @@ static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_s
     assert_non_null(strstr(advised(), "rescue s4=s4 s5 --code repl:3"));
 }
 
-static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
+static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **)
 {
-    (void)state;
     rescued_open();
     report("1", "\"store\":{\"free_bytes\":0}");
     assert_non_null(strstr(printed(NULL), "areg collect --now --pool media\n"));
@@ -381,9 +356,8 @@ static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
     assert_null(strstr(printed(NULL), "areg collect"));
 }
 
-static void a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin(void **state)
+static void a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin(void **)
 {
-    (void)state;
     struct hint_flags hint = {.values[HINT_CONFIG] = "my \"a\".conf"};
     rescued_open();
     empty("4");

@@ -133,9 +133,8 @@ static int tear_down(void **state)
 
 /* ---------------------------------------------------------------- shards and force */
 
-static void only_shards_with_a_named_member_change_and_force_only_where_it_is_needed(void **state)
+static void only_shards_with_a_named_member_change_and_force_only_where_it_is_needed(void **)
 {
-    (void)state;
     rescued_open();
     stop("45");
     assert_string_equal(treated("s4 s5"), "ccc-");
@@ -150,9 +149,8 @@ static void only_shards_with_a_named_member_change_and_force_only_where_it_is_ne
     assert_string_equal(treated("s2"), "---c");
 }
 
-static void every_member_must_serve_or_be_named(void **state)
+static void every_member_must_serve_or_be_named(void **)
 {
-    (void)state;
     rescued_open();
     assert_int_equal(run("s9"), EXIT_CODE_NOT_FOUND);
     assert_int_equal(run("s7"), EXIT_CODE_NOT_FOUND);
@@ -168,9 +166,8 @@ static void every_member_must_serve_or_be_named(void **state)
     assert_int_equal(run("s5 s7"), EXIT_CODE_DENIED);
 }
 
-static void a_pending_configuration_without_a_quorum_needs_force(void **state)
+static void a_pending_configuration_without_a_quorum_needs_force(void **)
 {
-    (void)state;
     rescued_open();
     begin_change(0, "rs:5,3", "12378", "");
     stop("78");
@@ -178,9 +175,8 @@ static void a_pending_configuration_without_a_quorum_needs_force(void **state)
     assert_string_equal(treated("s7 s8 force"), "C---");
 }
 
-static void a_restored_shard_is_renewed_only_with_force(void **state)
+static void a_restored_shard_is_renewed_only_with_force(void **)
 {
-    (void)state;
     rescued_open();
     report("1", RESTORED);
     assert_int_equal(run("s5"), EXIT_CODE_REFUSED);
@@ -189,9 +185,8 @@ static void a_restored_shard_is_renewed_only_with_force(void **state)
     assert_true(treatments[0].rescue.must_force && !treatments[0].has_named && treatments[3].has_named);
 }
 
-static void without_names_a_rescue_takes_the_shards_that_show_a_need_or_else_all(void **state)
+static void without_names_a_rescue_takes_the_shards_that_show_a_need_or_else_all(void **)
 {
-    (void)state;
     rescued_open();
     assert_string_equal(treated("force"), "RRRR");
     assert_string_equal(treated("older"), "rrrr");
@@ -207,9 +202,8 @@ static void without_names_a_rescue_takes_the_shards_that_show_a_need_or_else_all
     assert_string_equal(treated("force"), "RRRR");
 }
 
-static void a_shard_without_a_survivor_is_emptied_only_on_request_and_if_no_host_may_have_it(void **state)
+static void a_shard_without_a_survivor_is_emptied_only_on_request_and_if_no_host_may_have_it(void **)
 {
-    (void)state;
     rescued_open();
     empty("126");
     assert_string_equal(treated("s1 s2 s6 force"), "ccc-");
@@ -231,9 +225,8 @@ static void a_shard_without_a_survivor_is_emptied_only_on_request_and_if_no_host
     assert_true(checks.hopeless_count == 1 && checks.recreated_count == 0);
 }
 
-static void the_shard_of_the_map_is_made_anew_only_with_force(void **state)
+static void the_shard_of_the_map_is_made_anew_only_with_force(void **)
 {
-    (void)state;
     rescued_open();
     select_pool(MAP_POOL_NAME);
     stop("12345");
@@ -253,9 +246,8 @@ static bool needs_hold(const char *text)
     return holds_are_needed(&checks, NULL);
 }
 
-static void a_pool_gets_a_hold_if_its_names_or_its_former_hold_may_go_back(void **state)
+static void a_pool_gets_a_hold_if_its_names_or_its_former_hold_may_go_back(void **)
 {
-    (void)state;
     rescued_open();
     assert_false(needs_hold("s2"));
     assert_true(needs_hold("s2 force"));
@@ -270,9 +262,8 @@ static void a_pool_gets_a_hold_if_its_names_or_its_former_hold_may_go_back(void 
 
 /* ---------------------------------------------------------------- the draft */
 
-static void the_draft_gives_the_slots_of_lost_hosts_to_their_successors(void **state)
+static void the_draft_gives_the_slots_of_lost_hosts_to_their_successors(void **)
 {
-    (void)state;
     rescued_open();
     stop("5");
     empty("4");
@@ -291,9 +282,8 @@ static void the_draft_gives_the_slots_of_lost_hosts_to_their_successors(void **s
     assert_string_equal(planned(1), "rs:5,3 123+46");
 }
 
-static void a_smaller_code_is_for_the_selected_pool_or_else_for_those_with_too_few_hosts(void **state)
+static void a_smaller_code_is_for_the_selected_pool_or_else_for_those_with_too_few_hosts(void **)
 {
-    (void)state;
     rescued_open();
     stop("45");
     assert_int_equal(run_draft("s4 s5"), EXIT_CODE_REFUSED);
@@ -307,9 +297,8 @@ static void a_smaller_code_is_for_the_selected_pool_or_else_for_those_with_too_f
     assert_string_equal(planned(MEDIA), "nothing");
 }
 
-static void a_host_that_is_leaving_gets_no_slots_back_by_its_rescue(void **state)
+static void a_host_that_is_leaving_gets_no_slots_back_by_its_rescue(void **)
 {
-    (void)state;
     rescued_open();
     struct map *map = rescued.view.shards.map;
     map->pools[2].shards[0].members[2] = 2;
@@ -322,9 +311,8 @@ static void a_host_that_is_leaving_gets_no_slots_back_by_its_rescue(void **state
     assert_true(drafted('6')->is_leaving && drafted('6')->weight == 0 && drafted('6')->incarnation == 106);
 }
 
-static void any_rescue_raises_the_map_if_a_forced_one_has_not(void **state)
+static void any_rescue_raises_the_map_if_a_forced_one_has_not(void **)
 {
-    (void)state;
     for (int has_forced = 0; has_forced <= 1; has_forced++) {
         rescued_open();
         begin_change(0, "rs:5,3", "12345", has_forced ? RESCUE_REASON_FORCED : RESCUE_REASON);
@@ -341,9 +329,8 @@ static void note_text(const struct admin *admin, enum tone tone, enum exit_code 
     snprintf(told, sizeof told, "%s", text);
 }
 
-static void a_pool_that_lacks_hosts_is_to_be_spread_or_deleted_if_it_is_not_ready(void **state)
+static void a_pool_that_lacks_hosts_is_to_be_spread_or_deleted_if_it_is_not_ready(void **)
 {
-    (void)state;
     static struct console console;
     console = silent_console;
     console.tell = note_text;

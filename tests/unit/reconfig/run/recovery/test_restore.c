@@ -82,21 +82,21 @@ static struct cluster_view view_of_world(void)
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
-__typeof__(admin_survey) __wrap_admin_survey;
-__typeof__(view_drop) __wrap_view_drop;
-__typeof__(hosts_check_admin) __wrap_hosts_check_admin;
-__typeof__(usage_of) __wrap_usage_of;
-__typeof__(admin_read_settings) __wrap_admin_read_settings;
-__typeof__(admin_edit_settings) __wrap_admin_edit_settings;
-__typeof__(founding_check) __wrap_founding_check;
-__typeof__(founding_run) __wrap_founding_run;
-__typeof__(edit_run) __wrap_edit_run;
-__typeof__(auto_rebuild_set) __wrap_auto_rebuild_set;
-__typeof__(inquiry_update_map) __wrap_inquiry_update_map;
-__typeof__(allow_place_read) __wrap_allow_place_read;
-__typeof__(allow_place_store) __wrap_allow_place_store;
-__typeof__(secure_prepare) __wrap_secure_prepare;
-__typeof__(secure_store) __wrap_secure_store;
+typeof(admin_survey) __wrap_admin_survey;
+typeof(view_drop) __wrap_view_drop;
+typeof(hosts_check_admin) __wrap_hosts_check_admin;
+typeof(usage_of) __wrap_usage_of;
+typeof(admin_read_settings) __wrap_admin_read_settings;
+typeof(admin_edit_settings) __wrap_admin_edit_settings;
+typeof(founding_check) __wrap_founding_check;
+typeof(founding_run) __wrap_founding_run;
+typeof(edit_run) __wrap_edit_run;
+typeof(auto_rebuild_set) __wrap_auto_rebuild_set;
+typeof(inquiry_update_map) __wrap_inquiry_update_map;
+typeof(allow_place_read) __wrap_allow_place_read;
+typeof(allow_place_store) __wrap_allow_place_store;
+typeof(secure_prepare) __wrap_secure_prepare;
+typeof(secure_store) __wrap_secure_store;
 
 enum exit_code __wrap_admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
 {
@@ -229,9 +229,8 @@ static void tell(const struct admin *admin, enum tone tone, enum exit_code code,
     text_append(world.told, sizeof world.told, "%s\n", text);
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     restore_fini(&world.restore);
     setup_fini(&world.setup);
     cluster_settings_fini(&world.settings);
@@ -316,9 +315,8 @@ static void assert_state(uint64_t open_id, uint64_t restored_id)
 
 /* ---------------------------------------------------------------- pools */
 
-static void a_code_that_needs_more_hosts_keeps_its_family_and_what_it_can_of_its_tolerance(void **state)
+static void a_code_that_needs_more_hosts_keeps_its_family_and_what_it_can_of_its_tolerance(void **)
 {
-    (void)state;
     static const struct {
         const char *former;
         unsigned host_count;
@@ -340,9 +338,8 @@ static void a_code_that_needs_more_hosts_keeps_its_family_and_what_it_can_of_its
     assert_int_equal(plan("repl:3"), EXIT_CODE_UNAVAILABLE); /* The hosts could not be counted. */
 }
 
-static void a_pool_that_exists_is_changed_only_as_far_as_needed(void **state)
+static void a_pool_that_exists_is_changed_only_as_far_as_needed(void **)
 {
-    (void)state;
     enum { CONFLICT = -1 };
     static const struct {
         const char *former_code;
@@ -386,9 +383,8 @@ static void a_pool_that_exists_is_changed_only_as_far_as_needed(void **state)
     }
 }
 
-static void a_pool_must_serve_unless_it_is_still_being_created(void **state)
+static void a_pool_must_serve_unless_it_is_still_being_created(void **)
 {
-    (void)state;
     open_world(5);
     add_former(pool_of("p", "repl:3", POOL_PLAIN, 1));
     struct map_pool *present = add_present(pool_of("p", "repl:3", POOL_PLAIN, 1));
@@ -405,9 +401,8 @@ static void a_pool_must_serve_unless_it_is_still_being_created(void **state)
     assert_true(world.restore.has_data);
 }
 
-static void pools_keep_their_numbers_if_these_are_free_and_settings_follow_their_pools(void **state)
+static void pools_keep_their_numbers_if_these_are_free_and_settings_follow_their_pools(void **)
 {
-    (void)state;
     static const struct settings_field fields[] = {
         {SCOPE_STATE, .name = "fact", .value = "lost"}, {SCOPE_CLUSTER, .name = "all", .value = "kept"},
         {SCOPE_POOL, {"p", 1}, "own", "kept"},          {SCOPE_POOL, {"q", 1}, "of-a-deleted-pool", "lost"},
@@ -438,9 +433,8 @@ static void pools_keep_their_numbers_if_these_are_free_and_settings_follow_their
     assert_string_equal(found, "/0/restore.done=abcdef0100000000 /0/all=kept p/2/own=kept q/9/own=kept s1/0/own=kept ");
 }
 
-static void only_transactional_pools_are_compacted(void **state)
+static void only_transactional_pools_are_compacted(void **)
 {
-    (void)state;
     static const char *const names[] = {"decided", "objects", "silent", "txn"};
     static const enum pool_kind kinds[] = {POOL_DECIDED, POOL_OBJECTS, POOL_TRANSACTIONAL, POOL_TRANSACTIONAL};
     open_world(5);
@@ -518,9 +512,8 @@ static const struct key_row keys[] = {
     {OWN_KEY, "own", REMOVED, ROLE_ADMIN, KEY_STEP_OWN},
 };
 
-static void removals_come_before_the_data_and_admissions_after_it(void **state)
+static void removals_come_before_the_data_and_admissions_after_it(void **)
 {
-    (void)state;
     open_world(5);
     set_keys(keys, COUNT_OF(keys), true, true);
     assert_int_equal(plan(NULL), EXIT_CODE_OK);
@@ -543,9 +536,8 @@ static void removals_come_before_the_data_and_admissions_after_it(void **state)
     assert_steps("survey admin? settings? keys? settings");
 }
 
-static void a_key_that_an_admin_changes_during_the_import_stays_so(void **state)
+static void a_key_that_an_admin_changes_during_the_import_stays_so(void **)
 {
-    (void)state;
     static const struct key_row planned[] = {{30, "new", ROLE_WRITE, ABSENT, KEY_STEP_ADMIT},
                                              {31, "s1", ROLE_HOST, ABSENT, KEY_STEP_REPLACED}};
     static const struct key_row later[] = {{30, "new", .present = REMOVED}};
@@ -560,9 +552,8 @@ static void a_key_that_an_admin_changes_during_the_import_stays_so(void **state)
     assert_steps("survey admin? settings? keys? keys? settings");
 }
 
-static void a_host_with_a_removed_key_prevents_the_restore(void **state)
+static void a_host_with_a_removed_key_prevents_the_restore(void **)
 {
-    (void)state;
     static const struct key_row rows[] = {{1, "s1", ROLE_HOST, ROLE_HOST, KEY_STEP_NONE},
                                           {2, "s2", REMOVED, ROLE_HOST, KEY_STEP_IN_USE}};
     open_world(5);
@@ -590,9 +581,8 @@ static enum exit_code restore_all(void)
     return code ? code : restore_finish(&world.restore);
 }
 
-static void a_restore_stops_at_any_failure_is_open_until_its_keys_are_admitted_and_can_be_repeated(void **state)
+static void a_restore_stops_at_any_failure_is_open_until_its_keys_are_admitted_and_can_be_repeated(void **)
 {
-    (void)state;
     static const char steps[] =
         "survey admin? settings? keys? survey found settings keys? keys close? close p q compact "
         "rebuild keys? keys settings keys? keys";
@@ -620,9 +610,8 @@ static void a_restore_stops_at_any_failure_is_open_until_its_keys_are_admitted_a
     }
 }
 
-static void without_memory_a_restore_fails_and_leaves_out_no_key_or_setting(void **state)
+static void without_memory_a_restore_fails_and_leaves_out_no_key_or_setting(void **)
 {
-    (void)state;
     open_world(5);
     set_keys(keys, COUNT_OF(keys), true, true);
     memory_fail(1, false);
@@ -644,9 +633,8 @@ static void without_memory_a_restore_fails_and_leaves_out_no_key_or_setting(void
     }
 }
 
-static void each_half_has_the_whole_timeout_and_the_map_is_founded_only_if_it_can_be(void **state)
+static void each_half_has_the_whole_timeout_and_the_map_is_founded_only_if_it_can_be(void **)
 {
-    (void)state;
     open_world(5);
     assert_int_equal(plan(NULL), EXIT_CODE_OK);
     world.inquiry.wasted_ns = 1;
@@ -660,9 +648,8 @@ static void each_half_has_the_whole_timeout_and_the_map_is_founded_only_if_it_ca
     assert_steps("survey admin? settings? settings survey");
 }
 
-static void a_restore_of_other_files_stays_open_until_it_is_abandoned(void **state)
+static void a_restore_of_other_files_stays_open_until_it_is_abandoned(void **)
 {
-    (void)state;
     uint64_t open_id = 1;
     open_world(5);
     world.map->serial = 0;

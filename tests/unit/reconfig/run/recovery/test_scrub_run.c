@@ -58,9 +58,8 @@ static struct scrub_run accepted(struct scrub request)
     return run;
 }
 
-static void the_timeout_counts_lack_of_progress(void **state)
+static void the_timeout_counts_lack_of_progress(void **)
 {
-    (void)state;
     struct scrub_run run = accepted((struct scrub){.reads_fragments = true});
     struct figures figures = {.uptime_s = 100, .is_scrubbing = true, .repaired_count = 10};
     for (figures.register_count = 1; figures.register_count <= 5; figures.register_count++)
@@ -70,9 +69,8 @@ static void the_timeout_counts_lack_of_progress(void **state)
     assert_int_equal(hear(&run, 146 + TIMEOUT_S, host_with(figures)), SCRUB_STALLED);
 }
 
-static void surveys_that_only_repeat_are_no_progress(void **state)
+static void surveys_that_only_repeat_are_no_progress(void **)
 {
-    (void)state;
     struct scrub_run run = accepted((struct scrub){.reads_fragments = true});
     struct figures figures = {.uptime_s = 100, .is_repairing = true, .repaired_count = 10};
     for (unsigned round = 1; round <= 5; round++) {
@@ -83,9 +81,8 @@ static void surveys_that_only_repeat_are_no_progress(void **state)
     assert_int_equal(hear(&run, TIMEOUT_S * 6 + 1, host_with(figures)), SCRUB_STALLED);
 }
 
-static void a_repair_does_not_wait_for_a_periodic_scrub(void **state)
+static void a_repair_does_not_wait_for_a_periodic_scrub(void **)
 {
-    (void)state;
     struct scrub_run run = accepted((struct scrub){0});
     struct figures figures = {.uptime_s = 100, .is_scrubbing = true, .is_repairing = true, .repaired_count = 13};
     assert_int_equal(hear(&run, 1, host_with(figures)), SCRUB_RUNNING);
@@ -94,9 +91,8 @@ static void a_repair_does_not_wait_for_a_periodic_scrub(void **state)
     assert_int_equal(run.rebuilt_count, 3);
 }
 
-static void failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain(void **state)
+static void failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain(void **)
 {
-    (void)state;
     const struct figures ends[] = {{.uptime_s = 100, .repaired_count = 10, .lost_count = 1},
                                    {.uptime_s = 100, .repaired_count = 10, .missing_count = 2}};
     for (unsigned i = 0; i < sizeof ends / sizeof ends[0]; i++) {
@@ -113,9 +109,8 @@ static void failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain(void
     }
 }
 
-static void after_a_restart_a_host_is_asked_for_what_it_has_not_done(void **state)
+static void after_a_restart_a_host_is_asked_for_what_it_has_not_done(void **)
 {
-    (void)state;
     for (unsigned age_s = 0; age_s <= 1000; age_s += 1000) {
         struct scrub_run run = accepted((struct scrub){.reads_fragments = true});
         hear(&run, 1, host_with((struct figures){.uptime_s = 101, .is_scrubbing = true, .repaired_count = 12}));
@@ -131,9 +126,8 @@ static void after_a_restart_a_host_is_asked_for_what_it_has_not_done(void **stat
     }
 }
 
-static void a_host_that_comes_back_fenced_or_downgraded_is_asked_no_more(void **state)
+static void a_host_that_comes_back_fenced_or_downgraded_is_asked_no_more(void **)
 {
-    (void)state;
     struct scrub_run run = accepted((struct scrub){0});
     assert_int_equal(hear(&run, 1, host_with((struct figures){.fence = "damaged"})), SCRUB_NOT_SERVING);
     const struct host_asked old = {.is_too_old = true};

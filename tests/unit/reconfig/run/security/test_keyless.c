@@ -48,9 +48,8 @@ static void a_cluster_with_a_member_that_is_too_old_is_not_called_closed(void **
     hosts_fini(hosts, 2);
 }
 
-static void a_refusal_shows_whether_the_host_has_a_key(void **state)
+static void a_refusal_shows_whether_the_host_has_a_key(void **)
 {
-    (void)state;
     assert_int_equal(host_security(&(struct host_asked){.denial = DENIAL_HOST_OPEN}), SECURITY_OFF);
     assert_int_equal(host_security(&(struct host_asked){.denial = DENIAL_NO_KEY}), SECURITY_CLOSED);
     assert_int_equal(host_security(&(struct host_asked){.denial = DENIAL_UNLISTED}), SECURITY_UNKNOWN);
@@ -75,9 +74,8 @@ static void a_host_is_adrift_if_its_list_is_unconfirmed_or_in_the_minority(void 
     hosts_fini(hosts, 5);
 }
 
-static void open_callers_are_summed_up_by_address_and_made_printable(void **state)
+static void open_callers_are_summed_up_by_address_and_made_printable(void **)
 {
-    (void)state;
     struct host_asked hosts[] = {
         member_with("{\"security\":{\"open_callers\":[{\"address\":\"10.0.0.10\",\"connections\":2,\"idle_s\":0},"
                     "{\"address\":\"10.0.0.9\",\"connections\":0,\"idle_s\":50,\"later\":1}]}}"),

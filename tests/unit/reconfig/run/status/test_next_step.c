@@ -42,17 +42,15 @@ static void lose_disk(unsigned shard, unsigned member_index)
     cluster.shards[shard].current.members[member_index].incarnation = 7;
 }
 
-static void a_healthy_cluster_needs_no_step(void **state)
+static void a_healthy_cluster_needs_no_step(void **)
 {
-    (void)state;
     reported_init(&cluster, "rs:5,3");
     assert_string_equal(text(), "");
     assert_string_equal(printed_by(print_json, NULL), "\"next\":null");
 }
 
-static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **state)
+static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     reported_set(&cluster, 0, "\"0\":{\"lost\":1}", "", "");
     assert_non_null(strstr(text(), "next: write the lost registers anew"));
@@ -63,9 +61,8 @@ static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **state
     assert_string_equal(text(), "next: bring back s2\n");
 }
 
-static void nobody_is_told_to_empty_a_fenced_host_that_the_others_cannot_rebuild(void **state)
+static void nobody_is_told_to_empty_a_fenced_host_that_the_others_cannot_rebuild(void **)
 {
-    (void)state;
     reported_init(&cluster, "rs:5,3");
     reported_set(&cluster, 0, "", "", FENCED);
     assert_non_null(strstr(text(), "aside, start it, and run: areg-reconfig apply replace s0 s0\n"));
@@ -76,9 +73,8 @@ static void nobody_is_told_to_empty_a_fenced_host_that_the_others_cannot_rebuild
                         "next: start 2 new hosts, and run: areg-reconfig rescue s0=NEW@ADDRESS s1=NEW@ADDRESS\n");
 }
 
-static void nobody_is_told_to_restart_a_host_that_runs_without_its_files(void **state)
+static void nobody_is_told_to_restart_a_host_that_runs_without_its_files(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     reported_set(&cluster, 1, "", "", "\"has_lost_files\":true");
     assert_string_equal(text(), "next: start a new host, and run: areg-reconfig apply replace s1 NEW@ADDRESS\n");
@@ -86,9 +82,8 @@ static void nobody_is_told_to_restart_a_host_that_runs_without_its_files(void **
     assert_non_null(strstr(text(), "apply replace s0 s0 replace s1 NEW@ADDRESS\n"));
 }
 
-static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
+static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     lose_disk(0, 0);
     lose_disk(1, 1);
@@ -101,9 +96,8 @@ static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
                         "s1=s1 s2=NEW@ADDRESS --pool p --force\"}}");
 }
 
-static void no_change_is_advised_while_one_is_pending_in_another_shard(void **state)
+static void no_change_is_advised_while_one_is_pending_in_another_shard(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     lose_disk(0, 0);
     cluster.shards[1].has_pending = true;
@@ -112,9 +106,8 @@ static void no_change_is_advised_while_one_is_pending_in_another_shard(void **st
     assert_non_null(strstr(text(), "next: wait while the hosts move registers"));
 }
 
-static void a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up(void **state)
+static void a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:2");
     for (unsigned i = 0; i < 2; i++)
         lose_disk(0, i);
@@ -123,9 +116,8 @@ static void a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up(void **st
     assert_non_null(strstr(text(), "some shards cannot be rescued"));
 }
 
-static void old_directories_come_before_any_step_that_gives_up_data(void **state)
+static void old_directories_come_before_any_step_that_gives_up_data(void **)
 {
-    (void)state;
     reported_init(&cluster, "repl:3");
     lose_disk(0, 0);
     lose_disk(0, 1);
@@ -137,9 +129,8 @@ static void old_directories_come_before_any_step_that_gives_up_data(void **state
     assert_non_null(strstr(text(), "\n  if that is impossible: some shards cannot be rescued"));
 }
 
-static void going_back_for_one_shard_never_costs_another_that_can_be_saved(void **state)
+static void going_back_for_one_shard_never_costs_another_that_can_be_saved(void **)
 {
-    (void)state;
     reported_init(&cluster, "rs:3,2");
     reported_set(&cluster, 0, "", "", "\"kept_shards\":[0]");
     lose_disk(0, 0);

@@ -24,9 +24,8 @@ static struct host_counts counts_of(const char *text)
     return host_counts_of(&host);
 }
 
-static void a_status_tells_the_counts_or_that_it_does_not(void **state)
+static void a_status_tells_the_counts_or_that_it_does_not(void **)
 {
-    (void)state;
     const struct host_counts counts =
         counts_of("{\"puts\":8,\"replica\":{\"puts\":3,\"put_bytes\":4000},\"service\":{\"reads\":9,\"gets\":5}}");
     assert_true(counts.is_told);
@@ -49,9 +48,8 @@ static void make_counts(struct host_counts before[5], struct host_counts after[5
     }
 }
 
-static void a_read_counts_at_a_quorum_and_a_write_at_all_members(void **state)
+static void a_read_counts_at_a_quorum_and_a_write_at_all_members(void **)
 {
-    (void)state;
     struct host_counts before[5];
     struct host_counts after[5];
     struct measured measured = {0};
@@ -62,9 +60,8 @@ static void a_read_counts_at_a_quorum_and_a_write_at_all_members(void **state)
     assert_int_equal(measured.value_bytes, 3000);
 }
 
-static void hosts_that_are_down_or_new_are_taken_to_be_like_the_others(void **state)
+static void hosts_that_are_down_or_new_are_taken_to_be_like_the_others(void **)
 {
-    (void)state;
     struct host_counts before[5];
     struct host_counts after[5];
     struct measured measured = {0};
@@ -77,9 +74,8 @@ static void hosts_that_are_down_or_new_are_taken_to_be_like_the_others(void **st
     assert_int_equal(measured.value_bytes, 1000);
 }
 
-static void nobody_who_tells_is_no_rate(void **state)
+static void nobody_who_tells_is_no_rate(void **)
 {
-    (void)state;
     struct host_counts before[5] = {{0}};
     struct host_counts after[5] = {{0}};
     struct measured measured = {.value_bytes = 5};
