@@ -1,3 +1,4 @@
+// typescript-eslint needs the API of TypeScript 6, so package.json has that as "typescript". tsc is of TypeScript 7.
 import js from "@eslint/js";
 import { defineConfig } from "eslint/config";
 import globals from "globals";

@@ -20,17 +20,13 @@ async function order(id: number): Promise<string> {
 
 // Only the leader sends mail. It stops if it loses its lease.
 async function sendMail(): Promise<void> {
-  const leader = await client.lease("shop/leader", hostname());
+  await using leader = await client.lease("shop/leader", hostname());
   console.log("leader");
-  try {
-    for (;;) {
-      const job = await client.queue("shop/mail").take({ wait: 0, signal: leader.lost });
-      if (!job) break;
-      console.log(`mail for ${job.value.toString()}`);
-      await job.finish();
-    }
-  } finally {
-    await leader.release();
+  for (;;) {
+    await using job = await client.queue("shop/mail").take({ wait: 0, signal: leader.lost });
+    if (!job) break;
+    console.log(`mail for ${job.value.toString()}`);
+    await job.finish();
   }
 }
 

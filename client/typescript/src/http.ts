@@ -49,9 +49,7 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
 }
 
 export async function readBody(response: Response): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks);
+  return Buffer.concat(await Array.fromAsync<Buffer>(response));
 }
 
 export async function readJson<T>(response: Response): Promise<T> {

@@ -30,7 +30,7 @@ const PAUSE_MS = 100; // After a grant that was lost at once. Each grant is a wr
 const CHECK_MS_MAX = 1000; // Timers do not count the time for which the machine was suspended.
 
 /** A lock, a lease or a job that this client holds. It keeps the process alive until it is released or lost. */
-export class Lease {
+export class Lease implements AsyncDisposable {
   /** Larger for each new holder. Pass it to fenced registers. */
   readonly token: bigint;
   readonly #grant: Grant;
@@ -38,6 +38,7 @@ export class Lease {
   readonly #ended = new AbortController();
   #sent: Sent;
   #timer?: NodeJS.Timeout;
+  #isGivenUp = false;
 
   constructor(grant: Grant) {
     this.token = BigInt(grant.token);
@@ -80,8 +81,14 @@ export class Lease {
     return this.end("release", {}, options);
   }
 
+  /** For `await using`: release(), unless the program has already released or finished it. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.#isGivenUp) await this.release();
+  }
+
   /** Each name in `query` is that of an option. */
   protected async end(action: string, query: Query, options: CallOptions): Promise<void> {
+    this.#isGivenUp = true;
     this.#stop();
     const { gateways, family, holder } = this.#grant;
     const call: Call = { kind: "repeatable", route: `${family}/${action}`, query: { ...holder, ...query } };

@@ -23,6 +23,28 @@ check("a lock has one holder, and its token fences the earlier one", async (key)
   await lock.release();
 });
 
+check("await using releases a lock and an unfinished job, and reports a loss", async (key) => {
+  const queue = client.queue(`${key}queue`);
+  await queue.push("job");
+  await assert.rejects(async () => {
+    await using lock = await client.lock(key);
+    await using job = await queue.take();
+    throw new RangeError(`${lock.token} ${job?.attempt}`);
+  }, RangeError);
+  await (await client.lock(key, { wait: 0 })).release();
+  {
+    await using job = await queue.take({ wait: 0 });
+    assert.ok(job);
+    await job.finish();
+  }
+  assert.equal(await queue.take({ wait: 0 }), undefined);
+  await fails("stale", (async () => {
+    await using old = await client.lock(key, { lease: 600, autoRenew: false });
+    await using lock = await client.lock(key);
+    assert.ok(lock.token > old.token);
+  })());
+});
+
 check("a lease is renewed in the background, also past a hung gateway", async (key, context) => {
   const proxy = await Proxy.start(context);
   const lease = await proxy.client(second).lease(key, "me", { lease: 2000 });

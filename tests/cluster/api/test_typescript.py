@@ -44,7 +44,7 @@ class Package(unittest.TestCase):
         self.assertEqual([path.name for path in typescript.project().glob("node_modules/[!.]*")], ["areg"])
 
     def test_its_types_need_no_setting_that_loads_those_of_node(self):
-        options = {"module": "Node16", "target": "ES2022", "strict": True, "noEmit": True, "types": []}
+        options = {"module": "NodeNext", "target": "ESNext", "strict": True, "noEmit": True, "types": []}
         with harness.Workspace("typescript") as user:
             shutil.copytree(typescript.project() / "node_modules", user.dir / "node_modules")
             (user.dir / "node_modules/@types").symlink_to(typescript.tools() / "node_modules/@types")
@@ -57,8 +57,6 @@ class Package(unittest.TestCase):
 
 
 class Gateways(unittest.TestCase):
-    node = "node"
-
     @classmethod
     def setUpClass(cls):
         cluster = cls.enterClassContext(api_harness.new_cluster())
@@ -80,7 +78,7 @@ class Gateways(unittest.TestCase):
     def run_node(self, script, **variables):
         """Returns its lines. It must end by itself, and without a warning."""
         settings = [f"{name}={value}" for name, value in (self.variables | variables).items()]
-        result = harness.run(["env", *settings, self.node, script], seconds_max=120)
+        result = harness.run(["env", *settings, "node", script], seconds_max=120)
         output = result.stdout.decode()
         self.assertEqual((result.returncode, result.stderr.decode()), (0, ""), output)
         return output.splitlines()
@@ -114,19 +112,8 @@ class Gateways(unittest.TestCase):
         code = "".join(re.findall(r"```ts\n(.*?)```", page, re.DOTALL))
         with harness.Workspace("typescript") as folder:
             (folder.dir / "manual.ts").write_text(code)
-            script = typescript.program(folder.dir / "manual.ts") / "manual.js"
+            script = typescript.program(folder.dir / "manual.ts") / "manual.ts"
         self.assertEqual(self.run_node(script), re.findall(r"// prints (.*)", code))
-
-
-@harness.slow
-@unittest.skipUnless(shutil.which("micromamba"), "needs micromamba")
-class Node18(Gateways):
-    """The release of Debian 12."""
-
-    @classmethod
-    def setUpClass(cls):
-        cls.node = harness.conda_programs("node18", "nodejs=18") / "node"
-        super().setUpClass()
 
 
 if __name__ == "__main__":
