@@ -172,6 +172,7 @@ static bool read_child(struct monitor *monitor)
         fail(monitor, "the gateway has no memory for the report", "use: areg-reconfig status");
         return false;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor does not block */
     const ssize_t bytes = read(monitor->fd, input->at + input->bytes, READ_BYTES);
     if (bytes == 0)
         fail(monitor, "the gateway's areg-reconfig has ended", "try again");

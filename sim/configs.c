@@ -40,6 +40,7 @@ void sequence_add_key(struct sim *sim, struct sequence *sequence, uint32_t key_i
 {
     if (sequence->key_count == sequence->key_room) {
         CHECK(sequence->config_count == 0); /* Its configurations have arrays of this size. */
+        /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the process */
         sequence->keys = realloc(sequence->keys, ++sequence->key_room * sizeof *sequence->keys);
         CHECK(sequence->keys != NULL);
     }

@@ -239,6 +239,7 @@ void admission_take_cluster(struct calls *calls)
     ring_insert(&calls->first_lane.waiting, &waiting);
     ring_remove(&calls->first_lane.waiting);
     ring_remove(&calls->first_lane.blocked);
+    /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): the loop empties `waiting` */
     for (struct handle_call *call; (call = ring_first(&waiting));)
         wait_in(lane_of(calls, &call->machine.step), call);
 }

@@ -18,16 +18,20 @@ char *file_read(const char *path, size_t bytes_max, size_t *bytes)
     char *text = NULL;
     int cause = 0;
     *bytes = 0;
-    do {
-        const size_t room_bytes = 2 * *bytes + BUFSIZ;
+    for (size_t room_bytes = BUFSIZ;; room_bytes *= 2) {
         char *larger = realloc(text, room_bytes + 1);
-        if (larger) {
-            text = larger;
-            *bytes += fread(text + *bytes, 1, room_bytes - *bytes, file);
-            text[*bytes] = 0;
+        if (!larger) {
+            cause = ENOMEM;
+            break;
         }
-        cause = !larger || ferror(file) ? errno : *bytes > bytes_max ? EFBIG : 0;
-    } while (!cause && !feof(file));
+        text = larger;
+        *bytes += fread(text + *bytes, 1, room_bytes - *bytes, file);
+        text[*bytes] = 0;
+        if (ferror(file) || feof(file) || *bytes > bytes_max) {
+            cause = ferror(file) ? errno : *bytes > bytes_max ? EFBIG : 0;
+            break;
+        }
+    }
     fclose(file);
     if (!cause)
         return text;

@@ -262,12 +262,13 @@ static void read_uri(struct fields *fields, const struct target_text *text, stru
     char *query = text->uri;
     char *path = strsep(&query, "?");
     find_route(fields, text->method, path, target);
-    if (!target->route)
+    const struct route *route = target->route;
+    if (!route)
         return;
-    char *tail = path + strlen(target->route->path);
+    char *tail = path + strlen(route->path);
     if (tail[0] && tail[1])
-        read_parameter(fields, tail_parameter(target->route), decode(fields, tail + 1, '+'), target, &given);
-    if (target->route->begin == begin_file) /* Mail programs add parameters to links. */
+        read_parameter(fields, tail_parameter(route), decode(fields, tail + 1, '+'), target, &given);
+    if (route->begin == begin_file) /* Mail programs add parameters to links. */
         query = NULL;
     for (char *value; !fields->error && (value = strsep(&query, "&"));) {
         const char *name = strsep(&value, "=");
@@ -276,12 +277,12 @@ static void read_uri(struct fields *fields, const struct target_text *text, stru
         else if (name[0])
             fields_fail(fields, AREG_EINVAL, "the parameter \"%.64s\" lacks a value", name);
     }
-    const char *required = target->route->required;
+    const char *required = route->required;
     for (struct slice name; list_next(&required, ' ', &name);)
         if (!is_given(&given, name))
             fields_fail(fields, AREG_EINVAL, "the parameter %.*s is missing", (int)name.bytes, name.at);
-    target->is_prefix = takes(target->route, "prefix") && !is_given(&given, slice_of_text("key"));
-    if (target->route->kind == AREG_CALL_LOG_PREV && !is_given(&given, slice_of_text("from")))
+    target->is_prefix = takes(route, "prefix") && !is_given(&given, slice_of_text("key"));
+    if (route->kind == AREG_CALL_LOG_PREV && !is_given(&given, slice_of_text("from")))
         target->position = AREG_LOG_END;
 }
 
@@ -321,7 +322,7 @@ void target_parse(struct fields *fields, const struct target_text *text, struct 
 {
     *target = (struct target){.pool = "", .delta = 1, .limit = PAGE_COUNT_MAX};
     read_uri(fields, text, target);
-    if (fields->error)
+    if (fields->error || !target->route)
         return;
     read_conditions(fields, text, target);
     if (text->last_event_id && target->route->begin == begin_follow)

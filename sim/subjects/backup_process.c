@@ -196,6 +196,7 @@ static bool append(struct sink *sink, struct slice bytes)
     struct memory_file *file = &((struct memory_sink *)sink)->file;
     if (bytes.bytes == 0)
         return true;
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the process */
     file->at = realloc(file->at, file->bytes + bytes.bytes);
     CHECK(file->at != NULL);
     memcpy(file->at + file->bytes, bytes.at, bytes.bytes);

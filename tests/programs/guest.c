@@ -36,9 +36,9 @@ static void own_free(void *at, const char *file, int line)
 }
 
 /* Replaces the function inside libsodium. */
-void randombytes_buf(void *const at, const size_t bytes)
+void randombytes_buf(void *const buf, const size_t size)
 {
-    memset(at, 7, bytes);
+    memset(buf, 7, size);
 }
 
 static bool sodium_uses_own_randomness(void)

@@ -20,8 +20,10 @@ static inline void program_failed(const char *claim, const char *file, int line)
     files.rlim_cur = files.rlim_max; /* the program may have left itself no descriptor */
     setrlimit(RLIMIT_NOFILE, &files);
     FILE *out = fopen("failed", "a"); /* stderr may be closed; and a child may have failed first */
-    fprintf(out, "%s:%d: %s\n", file, line, claim);
-    fclose(out);
+    if (out) {
+        fprintf(out, "%s:%d: %s\n", file, line, claim);
+        fclose(out);
+    }
     abort();
 }
 

@@ -88,9 +88,9 @@ static bool is_service(const struct cluster_view *view, const struct host_asked 
     char names[2][ADDRESS_BYTES_MAX + 1];
     if (!address_machine(host->address, names[0])[0] || !host_is_there(host))
         return false;
-    for (const struct host_asked *other = view->hosts; other < view->hosts + view->host_count; other++)
-        if (other != host && !host->status.mount.text &&
-            strcmp(address_machine(other->address, names[1]), names[0]) == 0)
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (&view->hosts[i] != host && !host->status.mount.text &&
+            strcmp(address_machine(view->hosts[i].address, names[1]), names[0]) == 0)
             return false;
     return true;
 }

@@ -156,6 +156,7 @@ static void users_are_written_one_on_a_line_and_only_for_the_owner_of_the_file(v
         AREG_OK);
     assert_int_equal(users_write(&users, "new.conf", why), AREG_OK);
     FILE *file = fopen("new.conf", "r");
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Stream): a crash fails the test, too */
     assert_true(fread(text, 1, sizeof text - 1, file) > 0);
     fclose(file);
     assert_string_equal(text,

@@ -127,6 +127,7 @@ static bool append(struct sink *sink, struct slice bytes)
     if (!disk_works())
         return false;
     const bool was_own = stage_own_memory(true);
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the test */
     to->file = realloc(to->file, to->file_bytes + bytes.bytes + 1);
     stage_own_memory(was_own);
     memcpy(to->file + to->file_bytes, bytes.at, bytes.bytes);

@@ -14,7 +14,7 @@
 static void a_failed_write_is_remembered_until_the_file_is_closed(void **)
 {
     FILE *file = fopen("/dev/full", "we");
-    fputs("lost", file);
+    fputs("lost", file); /* NOLINT(clang-analyzer-unix.Stream): a crash fails the test, too */
     fflush(file);
     assert_false(file_close(file));
     assert_true(file_close(fopen("/dev/full", "we")));

@@ -130,6 +130,7 @@ static inline void start(unsigned host_count, unsigned copy_count)
     assert_non_null(map);
     atomic_init(&map->reference_count, 1);
     map->next_pool_number = 2;
+    /* NOLINTNEXTLINE(bugprone-too-small-loop-variable): at most HOST_COUNT_MAX */
     for (; map->host_count < host_count; map->host_count++) {
         struct map_host *host = &map->hosts[map->host_count];
         *host = (struct map_host){id_of(map->host_count), .weight = 100, .incarnation = 1};

@@ -355,6 +355,7 @@ static void the_largest_map_gives_a_host_eight_contacts(void **)
 {
     static struct contacts contacts = {.self = {"s1"}};
     struct map *map = draft(NOT_YET);
+    /* NOLINTNEXTLINE(bugprone-too-small-loop-variable): the limit fits */
     for (; map->host_count < HOST_COUNT_MAX; map->host_count++) {
         struct map_host *added = &map->hosts[map->host_count];
         snprintf(added->id.text, sizeof added->id.text, "n%u", map->host_count);

@@ -71,6 +71,7 @@ static void write_bytes(const char *path, const void *at, size_t bytes)
 {
     FILE *file = fopen(path, "we");
     assert_non_null(file);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Stream): the assertion does not return */
     assert_int_equal(fwrite(at, 1, bytes, file), bytes);
     fclose(file);
 }
