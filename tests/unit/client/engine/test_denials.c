@@ -129,7 +129,8 @@ static void the_reason_is_complete_however_long_the_seeds_are(void **)
         char addresses[9][ADDRESS_BYTES_MAX + 1];
         const char *seeds[9];
         for (unsigned i = 0; i < 9; i++) {
-            snprintf(addresses[i], sizeof addresses[i], "tcp://%0*u:1", name_bytes, i);
+            const int bytes = snprintf(addresses[i], sizeof addresses[i], "tcp://%0*u:1", name_bytes, i);
+            assert_in_range(bytes, 1, ADDRESS_BYTES_MAX);
             seeds[i] = addresses[i];
         }
         const struct client_options options = {.inflight_max = 1, .seeds = seeds, .seed_count = 9};

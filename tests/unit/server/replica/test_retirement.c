@@ -19,7 +19,7 @@ static void rest(struct test_host *host)
 
 static void fill(struct test_host *host, const struct described *c, unsigned count)
 {
-    char keys[100][8];
+    char keys[100][12];
     struct request requests[100];
     for (unsigned done = 0; done < count;) {
         unsigned batch = 0;
