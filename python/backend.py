@@ -77,7 +77,7 @@ def _bundle(*, must_be_portable: bool) -> bundle.Bundle:
             best = bundle.self_contained(library, work)
         except bundle.Failure as failure:
             lacking = "the dependencies of the C library" if best.libraries else "the C library"
-            message = f"areg: cannot include {lacking}: {failure}\nareg: scripts/setup.sh installs the build tools"
+            message = f"areg: cannot include {lacking}: {failure}\nareg: run scripts/setup.sh to prepare for the build"
             if must_be_portable:
                 sys.exit(message)
             print(message, file=sys.stderr)

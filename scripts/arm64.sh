@@ -10,7 +10,7 @@ usage: scripts/arm64.sh [TEST...]
 Build areg for arm64 in build/arm64. Then run the unit tests under qemu, and a cluster with programs of both processors.
 With TEST: only the tests whose names contain it. On an arm64 machine, use scripts/test.sh instead.
 
-clang and qemu are installed. The libraries for arm64 are only unpacked, from the archive $DEBIAN_MIRROR
+It installs clang and qemu. The libraries for arm64 are only unpacked, from the archive $DEBIAN_MIRROR
 (default: http://deb.debian.org/debian).
 EOT
 }

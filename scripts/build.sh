@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.."
 
 preset=${1:-dev}
 shift || true
+scripts/setup.sh --tools
 jobs=${AREG_JOBS:-$(nproc)}
 log=build/$preset/build.log
 mkdir -p "build/$preset"

@@ -14,6 +14,7 @@
 #   --arm64     clang, which also compiles for arm64, and qemu
 #
 #   --list      only print the packages of the libraries that areg needs on every processor
+#   --tools     only check the compiler and CMake
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -32,13 +33,14 @@ require() {
     found=$("$3" --version 2>/dev/null | sed -nE '1s/^(.*[ v])?([0-9]+[.][0-9.]+).*/\2/p') || true
     printf '%s\n' "$2" "$found" | sort --check=quiet --version-sort && return
     echo "setup: areg needs $1 $2 or later, but $3 is ${found:-missing}. To get one for this shell, run:" >&2
-    echo '    eval "$(scripts/toolchain.sh)"' >&2
+    printf '    eval "$(%q)"\n' "$PWD/scripts/toolchain.sh" >&2
     exit 1
 }
 
 # CMake checks a compiler that CC names.
 [[ ${CC-} ]] || require GCC 16 cc
 require CMake 4.4 cmake
+[[ ${1-} != --tools ]] || exit 0
 
 # For the clients in Go and TypeScript. A Go that was installed without apt is fine, too.
 add_language_packages() {
@@ -72,7 +74,8 @@ for flag; do
     --full) add_full_packages ;;
     --arm64) packages+=(clang-22 lld-22 qemu-user) ;;
     *)
-        echo "usage: scripts/setup.sh [--checks] [--tests] [--coverage] [--packages] [--full] [--arm64] | --list" >&2
+        echo "usage: scripts/setup.sh [--checks] [--tests] [--coverage] [--packages] [--full] [--arm64]" >&2
+        echo "       scripts/setup.sh --list | --tools" >&2
         exit 2
         ;;
     esac

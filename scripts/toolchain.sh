@@ -12,6 +12,9 @@ no root. The compiler uses the system's libraries, so its programs run without D
 EOT
 }
 
+# eval sees only the output.
+trap '(($? == 0)) || echo false' EXIT
+
 case ${1-} in
 --help | -h) usage && exit 0 ;;
 -*) usage >&2 && exit 2 ;;
@@ -20,14 +23,21 @@ esac
 folder=$(realpath -m -- "${1:-${XDG_CACHE_HOME:-$HOME/.cache}/areg/toolchain}")
 packages=(gcc=16 gxx=16 cmake=4.4 nodejs=26)
 conda=$folder/conda
+marker=$folder/areg-toolchain # It is empty until the installation is complete.
+
+fail() {
+    echo "toolchain: $1" >&2
+    exit 1
+}
 
 install_packages() {
-    if ! command -v micromamba >/dev/null; then
-        echo "toolchain: micromamba is missing. Install it as https://mamba.readthedocs.io describes" >&2
-        exit 1
-    fi
+    local log=$folder/install.log
     echo "toolchain: installing ${packages[*]} into $folder" >&2
-    micromamba create --quiet --yes --prefix "$conda" --override-channels --channel conda-forge "${packages[@]}" >&2
+    if ! micromamba create --yes --prefix "$conda" --override-channels --channel conda-forge "${packages[@]}" \
+        >"$log" 2>&1; then
+        tail -n 10 "$log" >&2
+        fail "micromamba has failed; all of its output is in $log. Remove the cause, and run this again"
+    fi
     # With this file, every program would be built with conda's libraries, and look for them at run time.
     rm "$conda"/lib/gcc/*/*/specs
 }
@@ -36,21 +46,30 @@ install_packages() {
 write_compiler() {
     cat >"$folder/bin/$1" <<EOT
 #!/usr/bin/env bash
-conda=$(printf %q "$conda")
-[[ " \$*" != *" -fsanitize="* ]] || set -- "\$@" "-Wl,-rpath,\$conda/lib"
-exec "\$conda/bin/$1" --sysroot=/ "\$@"
+folder=$(printf %q "$folder")
+[[ " \$*" != *" -fsanitize="* ]] || set -- "\$@" "-Wl,-rpath,\$folder/lib"
+exec "\$folder/conda/bin/$1" --sysroot=/ "\$@"
 EOT
     chmod +x "$folder/bin/$1"
 }
 
-if [[ $(cat "$folder/installed" 2>/dev/null) != "${packages[*]}" ]]; then
+install_all() {
+    local name
+    command -v micromamba >/dev/null || fail "micromamba is missing. Install it as https://mamba.readthedocs.io describes"
+    [[ -e $marker || -z $(ls -A "$folder" 2>/dev/null) ]] || fail "$folder has other files. Name a new folder"
+    mkdir -p "$folder"
+    : >"$marker"
+    rm -rf "${folder:?}"/{bin,conda,lib}
     install_packages
-    # conda's own bin/ would also hide the system's openssl, and more.
-    mkdir -p "$folder/bin"
+    # conda's own bin/ and lib/ would also hide the system's OpenSSL, and more.
+    mkdir "$folder"/{bin,lib}
     for name in cc gcc c++ g++; do
         write_compiler "$name"
     done
-    ln -sf "$conda"/bin/{cmake,ctest,node,npm,npx} "$folder/bin"
-    echo "${packages[*]}" >"$folder/installed"
-fi
+    ln -s "$conda"/bin/{cmake,ctest,node,npm,npx} "$folder/bin"
+    ln -s "$conda"/lib/lib{asan,tsan,ubsan,gcc_s,stdc++}.so.? "$folder/lib"
+    echo "${packages[*]}" >"$marker"
+}
+
+[[ $(cat "$marker" 2>/dev/null) == "${packages[*]}" && -x $conda/bin/cc ]] || install_all
 printf 'export PATH=%q:"$PATH"\n' "$folder/bin"

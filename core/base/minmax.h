@@ -15,8 +15,8 @@ static inline uint64_t u64_max(uint64_t a, uint64_t b)
 }
 
 /**
- * -1, 0 or 1. Do not subtract two comparisons instead: gcc 12 for arm64 may turn a test of that difference into one
- * comparison of signed numbers, which is wrong from 2^63 up.
+ * -1, 0 or 1. Do not subtract two comparisons instead: gcc 12 for arm64 turned a test of that difference into one
+ * comparison of signed numbers, which is wrong from 2^63 up. Our tests for arm64 use clang, and would miss that.
  */
 static inline int u64_compare(uint64_t a, uint64_t b)
 {

@@ -29,7 +29,7 @@ const shownFill = (host) => percent(isFull(host) ? 1 : (fillOf(host) ?? 0));
 /**
  * @param {Host} host
  * @param {View} view
- * @returns {keyof LOOKS}
+ * @returns {keyof typeof LOOKS}
  */
 function lookOf(host, { report, isCurrent }) {
   if (!isCurrent) return "unknown";

@@ -67,7 +67,7 @@ function objectRow({ bucket, folder, access, reload }, { key, bytes, modifiedMs 
 /**
  * @param {Place} place
  * @param {{ prefix: string, token?: string }} position
- * @param {Awaited<ReturnType<listObjects>>} page
+ * @param {Awaited<ReturnType<typeof listObjects>>} page
  */
 function listing(place, { prefix, token }, { folders, objects, next }) {
   const rows = [...folders.map((each) => folderRow(place, each)), ...objects.map((each) => objectRow(place, each))];

@@ -58,7 +58,7 @@ export function queueView(address, { isWritable, signal }) {
     return { key: id, cells: [id, status, count(attempt), preview(job), actions] };
   }
 
-  /** @type {ReturnType<loader>} */
+  /** @type {ReturnType<typeof loader>} */
   const list = loader(signal, async (loading) => {
     /** @type {[{ jobs: Job[], more: boolean }, { waiting: number, taken: number }]} */
     const [{ jobs, more }, { waiting, taken }] = await Promise.all([

@@ -83,7 +83,7 @@ function rightRow(right, pools, onRemove) {
 
 /** @param {Right[]} rights */
 function keysForm(rights) {
-  /** @type {Set<ReturnType<rightRow>>} */
+  /** @type {Set<ReturnType<typeof rightRow>>} */
   const rows = new Set();
   const choices = el("datalist", { id: "pools" });
   const pools = get("cluster").then(keyPools, () => undefined);

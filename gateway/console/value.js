@@ -16,7 +16,7 @@ import {
   breadcrumbs, button, facts, field, heading, loader, named, problem, saveFile, toast, VERBATIM,
 } from "./widgets.js";
 
-/** @typedef {Awaited<ReturnType<readValue>>} Value */
+/** @typedef {Awaited<ReturnType<typeof readValue>>} Value */
 
 const EDITED_BYTES_MAX = 256 * 2 ** 10;
 const KEPT_BY_TEXTAREA = "\n\t";

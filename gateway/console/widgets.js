@@ -20,7 +20,7 @@ export const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck
 
 let fieldCount = 0;
 
-/** @param {keyof ICONS} name */
+/** @param {keyof typeof ICONS} name */
 export const icon = (name) =>
   svg("svg", { class: "icon", viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
 

@@ -8,7 +8,8 @@ include(GNUInstallDirs)
 if(NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
    NOT (CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
     message(FATAL_ERROR "areg needs GCC 16 or clang 22, or later; this is ${CMAKE_C_COMPILER_ID} "
-            "${CMAKE_C_COMPILER_VERSION}. scripts/toolchain.sh installs one. Then delete ${CMAKE_BINARY_DIR}.")
+            "${CMAKE_C_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}. To get GCC 16 for this shell, run:\n"
+            " eval \"$(${PROJECT_SOURCE_DIR}/scripts/toolchain.sh)\"")
 endif()
 check_c_source_compiles("#include <features.h>\nchar a[__GLIBC_MINOR__ >= 34 ? 1 : -1]; int main(void) { return 0; }"
                         AREG_HAS_GLIBC)
@@ -56,13 +57,15 @@ add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=
 if(AREG_CHECK_SLOW)
     add_compile_definitions(AREG_CHECK_SLOW)
 endif()
+# Not every compiler has these defaults of Debian's. Debug packages need the id, and LD_LIBRARY_PATH the new tags.
+add_link_options(LINKER:--build-id,--enable-new-dtags)
 if(AREG_SANITIZE)
     add_compile_options(-fsanitize=${AREG_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
     add_link_options(-fsanitize=${AREG_SANITIZE})
 else()
     # Debian's hardening. _FORTIFY_SOURCE needs optimisation, and a level that the compiler or CFLAGS set is kept.
     add_compile_options(-fstack-protector-strong -fstack-clash-protection)
-    add_link_options(LINKER:-z,relro,-z,now)
+    add_link_options(LINKER:-z,relro,-z,now,--as-needed)
     set(CMAKE_REQUIRED_FLAGS -O2)
     check_c_source_compiles("int main(void) { return _FORTIFY_SOURCE; }" AREG_HAS_FORTIFY_LEVEL)
     if(NOT AREG_HAS_FORTIFY_LEVEL)

@@ -361,4 +361,4 @@ target_link_libraries(dying_client PRIVATE areg_client_lib areg_client_txn)
 # An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.
 add_executable(lazy_lab ${PROJECT_SOURCE_DIR}/lab/main.c)
 target_link_libraries(lazy_lab PRIVATE areg_lab)
-target_link_options(lazy_lab PRIVATE LINKER:-z,lazy,--enable-new-dtags)
+target_link_options(lazy_lab PRIVATE LINKER:-z,lazy)

@@ -128,6 +128,7 @@ def build_release(release):
     settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DBUILD_TESTING=OFF"]
     # A compiler that is younger than the release may warn of more, and clears less of a union.
     settings += ["-DCMAKE_C_COMPILER=gcc", "-DCMAKE_C_FLAGS=-w -fzero-init-padding-bits=all"]
+    settings += ["-DCMAKE_EXE_LINKER_FLAGS=-Wl,--enable-new-dtags"]  # so that LD_LIBRARY_PATH chooses the library
     settings += ["-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -DNDEBUG"]  # compiles much faster than the type Release
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
@@ -261,6 +262,8 @@ class Upgrades:
 
     def test_an_old_program_runs_on_the_new_library_without_relinking_and_can_use_ec(self) -> None:
         self.assertEqual(exported_symbols(self.old) - exported_symbols(harness.BIN_DIR), set())
+        loaded = harness.run(["env", f"LD_LIBRARY_PATH={harness.BIN_DIR.parent}/lib", "ldd", self.old / "areg"]).stdout
+        self.assertIn(f"=> {harness.BIN_DIR.parent}/lib/libareg.so.0 ", loaded.decode())
         value = harness.seeded_random().randbytes(1 << 20)
         with harness.Cluster(3, "ec:2+1", "upgrade-library", sync="none", secure=False) as cluster:
 

@@ -43,6 +43,11 @@ check("await using releases a lock and an unfinished job, and reports a loss", a
     await using lock = await client.lock(key);
     assert.ok(lock.token > old.token);
   })());
+  await assert.rejects(async () => {
+    await using old = await client.lock(key, { lease: 600, autoRenew: false });
+    await (await client.lock(key)).release();
+    throw new RangeError(String(old.token));
+  }, (both: SuppressedError) => (both.error as AregError).code === "stale" && both.suppressed instanceof RangeError);
 });
 
 check("a lease is renewed in the background, also past a hung gateway", async (key, context) => {

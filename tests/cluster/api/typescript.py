@@ -93,7 +93,7 @@ def project():
 def program(*sources):
     """
     Compile files of TypeScript that import "areg", with the package's strict options. Returns the folder that has
-    NAME.js for each NAME.ts, to run with node.
+    NAME.js beside each NAME.ts; node runs either.
     """
     def build(folder):
         for path in sources:

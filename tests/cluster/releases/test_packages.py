@@ -46,6 +46,7 @@ class Packages(unittest.TestCase):
             for revision in "12":
                 output = str(system.root / "packages" / revision)
                 debian.must([str(SOURCE_DIR / "scripts/package.sh"), "--revision", revision, "--output", output])
+                self.assertTrue(list(pathlib.Path(output).glob("debug/areg-host-dbgsym_*")), "no debug symbols")
         system.install("systemd")
         # The machines cannot reach Debian's archive.
         system.install("--download-only", "/packages/1/*.deb", FAST_CIPHER, S3_TOOLS)
