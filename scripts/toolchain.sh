@@ -55,7 +55,7 @@ EOT
 
 install_all() {
     local name
-    command -v micromamba >/dev/null || fail "micromamba is missing. Install it as https://mamba.readthedocs.io describes"
+    command -v micromamba >/dev/null || fail "micromamba is missing. To install it, see https://mamba.readthedocs.io"
     [[ -e $marker || -z $(ls -A "$folder" 2>/dev/null) ]] || fail "$folder has other files. Name a new folder"
     mkdir -p "$folder"
     : >"$marker"

@@ -231,7 +231,7 @@ def judge_cached(tidy):
     def lint(divisor):
         """The files with findings, and those that clang-tidy read."""
         planted = header("core/b.h", f"#define DIVISOR {divisor}\n") | header("core/a.h", '#include "core/b.h"\n')
-        planted |= source("core/a.c", '#include "core/a.h"\nint f(void)\n{\n    return 1 / DIVISOR;\n}\n')
+        planted |= source("core/a.c", '#include "core/a.h"\nint f(void)\n{\n    return 6 / DIVISOR;\n}\n')
         with unittest.mock.patch("subprocess.run", wraps=subprocess.run) as run:
             found = judge(tidy, planted, rules={"lint"}, is_shallow=True)
         read = {os.path.basename(call.args[0][-1]) for call in run.call_args_list} - {"--version"}
