@@ -136,7 +136,7 @@ static void wrapped_memory_is_freed_once_after_the_last_reference(void **)
 static void values_above_the_limit_are_refused_and_change_no_hands(void **)
 {
     unsigned free_count = 0;
-    char byte;
+    char byte = 0;
     assert_null(areg_value_create((size_t)AREG_VALUE_BYTES_MAX + 1));
     assert_null(areg_value_wrap(&byte, (size_t)AREG_VALUE_BYTES_MAX + 1, count_free, &free_count));
     assert_null(areg_value_wrap(NULL, 1, count_free, &free_count));

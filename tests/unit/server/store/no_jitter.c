@@ -1,5 +1,4 @@
 /* Gives each new log a salt with which checkpoints begin at their usual size, so that cases can count on that. */
-#include <string.h>
 #include <sys/types.h>
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
@@ -9,7 +8,8 @@ ssize_t __wrap_getrandom(void *to, size_t bytes, unsigned flags);
 ssize_t __wrap_getrandom(void *to, size_t bytes, unsigned flags)
 {
     const ssize_t result = __real_getrandom(to, bytes, flags);
-    memset(to, 0, result > 0);
+    if (result > 0)
+        *(char *)to = 0;
     return result;
 }
 /* NOLINTEND(*-reserved-identifier,cert-dcl*,*-naming) */
