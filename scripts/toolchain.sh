@@ -42,19 +42,18 @@ install_packages() {
     rm "$conda"/lib/gcc/*/*/specs
 }
 
-# Only programs with sanitizers need libraries of this compiler.
+# write_compiler NAME [FLAG]: only programs with sanitizers then need libraries of this compiler.
 write_compiler() {
     cat >"$folder/bin/$1" <<EOT
 #!/usr/bin/env bash
 folder=$(printf %q "$folder")
 [[ " \$*" != *" -fsanitize="* ]] || set -- "\$@" "-Wl,-rpath,\$folder/lib"
-exec "\$folder/conda/bin/$1" --sysroot=/ "\$@"
+exec "\$folder/conda/bin/$1" --sysroot=/ ${2-} "\$@"
 EOT
     chmod +x "$folder/bin/$1"
 }
 
 install_all() {
-    local name
     command -v micromamba >/dev/null || fail "micromamba is missing. To install it, see https://mamba.readthedocs.io"
     [[ -e $marker || -z $(ls -A "$folder" 2>/dev/null) ]] || fail "$folder has other files. Name a new folder"
     mkdir -p "$folder"
@@ -63,9 +62,10 @@ install_all() {
     install_packages
     # conda's own bin/ and lib/ would also hide the system's OpenSSL, and more.
     mkdir "$folder"/{bin,lib}
-    for name in cc gcc c++ g++; do
-        write_compiler "$name"
-    done
+    write_compiler cc
+    write_compiler gcc
+    write_compiler c++ -static-libstdc++
+    write_compiler g++ -static-libstdc++
     ln -s "$conda"/bin/{cmake,ctest,node,npm,npx} "$folder/bin"
     ln -s "$conda"/lib/lib{asan,tsan,ubsan,gcc_s,stdc++}.so.? "$folder/lib"
     echo "${packages[*]}" >"$marker"
