@@ -10,6 +10,8 @@ import areg
 
 COUNT = 5
 QUEUED_MS = 100
+# Bulk writes wait about 0.5 s, and count as due after 1 s. A write passes only those that are due later.
+DUE_SECONDS = 0.4
 
 
 def timed_ms(call: Callable[[], object]) -> float:
@@ -19,7 +21,7 @@ def timed_ms(call: Callable[[], object]) -> float:
 
 
 def urgent_ms(call: Callable[[], object]) -> float:
-    with client.due(0.9):
+    with client.due(DUE_SECONDS):
         return timed_ms(call)
 
 
