@@ -144,9 +144,9 @@ def build_release(release):
 
 
 def exported_symbols(bin_dir: pathlib.Path) -> set[bytes]:
-    """Of the library that belongs to these programs."""
+    """Of the library that belongs to these programs. Each has its version; only GNU ld also lists that alone."""
     command = ["nm", "--dynamic", "--defined-only", "--just-symbols", bin_dir.parent / "lib/libareg.so.0"]
-    return set(harness.must(harness.run(command)).stdout.split())
+    return set(harness.must(harness.run(command)).stdout.split()) - {b"AREG_0"}
 
 
 class Upgrades:
