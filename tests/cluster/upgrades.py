@@ -144,7 +144,7 @@ def build_release(release):
 
 
 def exported_symbols(bin_dir: pathlib.Path) -> set[bytes]:
-    """Of the library that belongs to these programs. Each has its version; only GNU ld also lists that alone."""
+    """Of the library of these programs, as NAME@@VERSION. GNU ld also adds the bare version, but lld does not."""
     command = ["nm", "--dynamic", "--defined-only", "--just-symbols", bin_dir.parent / "lib/libareg.so.0"]
     return set(harness.must(harness.run(command)).stdout.split()) - {b"AREG_0"}
 

@@ -10,7 +10,7 @@ import areg
 
 COUNT = 5
 QUEUED_MS = 100
-# Bulk writes wait about 0.5 s, and count as due after 1 s. A write passes only those that are due later.
+# Bulk writes wait about 0.5 s, and are due 1 s after their arrival. So a deadline below 0.5 s passes them all.
 DUE_SECONDS = 0.4
 
 
