@@ -140,6 +140,7 @@ static enum channel_state read_all(struct channel *channel, void *to, size_t byt
         const enum channel_state state = await(channel, channel->options.in_fd, wait_ms);
         if (state != CHANNEL_OPEN)
             return state;
+        /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): it takes a failed trylock for a held lock */
         const ssize_t got = read(channel->options.in_fd, at, bytes);
         if (got == 0 || (got < 0 && errno != EAGAIN))
             return CHANNEL_ENDED;

@@ -1,5 +1,6 @@
 #include "server/store/wal.h"
 
+#include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "server/store/fragment_file.h"
 
@@ -192,6 +193,7 @@ static enum areg_error commit_write(struct wal *wal, uint64_t generation, uint64
     enum areg_error error = commit_reserve(wal, wal->body_bytes);
     if (error)
         return error;
+    CHECK(wal->commit); /* Even an empty commit has a head. */
     wal_commit_seal(head, wal->commit);
     error = file_write(file, offset, slice_borrow(wal->commit, bytes), &is_begun);
     if (error == AREG_OK)

@@ -313,8 +313,8 @@ void disaster_accept(struct sim *sim, uint32_t host_index)
         sequence_rewind(sim);
     }
     (void)heartbeats_accept_disk(sim, host_index);
-    sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
-    sim->losses.set_back &= ~(UINT64_C(1) << host_index);
+    sim->losses.abandoned &= ~disaster_bit(host_index);
+    sim->losses.set_back &= ~disaster_bit(host_index);
 }
 
 bool disaster_is_accepted(const struct sim *sim, uint32_t host_index, uint32_t number)
