@@ -17,7 +17,6 @@ void fields_fail(struct fields *fields, enum areg_error error, const char *forma
         return;
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(fields->why, sizeof fields->why, format, arguments);
     va_end(arguments);
     make_printable(fields->why);

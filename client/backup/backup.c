@@ -42,7 +42,6 @@ bool backup_fail(struct backup *backup, enum areg_error error, const char *forma
     backup->error = error;
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(backup->report.detail, sizeof backup->report.detail, format, arguments);
     va_end(arguments);
     return false;
@@ -97,7 +96,6 @@ void backup_problem(struct backup *backup, struct areg_problem problem, const ch
     const size_t used_bytes = pool[0] ? (size_t)snprintf(detail, sizeof detail, "in pool %s: ", pool) : 0;
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(detail + used_bytes, sizeof detail - used_bytes, format, arguments);
     va_end(arguments);
     if (pool[0])

@@ -105,7 +105,6 @@ void job_fail(struct map_job *job, enum areg_error error, const char *format, ..
 {
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     vsnprintf(job->result.detail, sizeof job->result.detail, format, arguments);
     va_end(arguments);
     job->result.error = error;

@@ -16,7 +16,6 @@ enum s3_error request_fail(struct request *request, enum s3_error error, const c
 {
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(request->detail, sizeof request->detail, format, arguments);
     va_end(arguments);
     for (char *at = request->detail; *at; at++)
@@ -140,7 +139,6 @@ void reply_header(struct request *request, const char *name, const char *format,
     fwrite(name, 1, strlen(name) + 1, to);
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vfprintf(to, format, arguments);
     va_end(arguments);
     fputc(0, to);

@@ -17,7 +17,6 @@ __attribute__((format(printf, 3, 4))) static struct autopilot_decision decided(e
     struct autopilot_decision decision = {.action = action, .code = code};
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     vsnprintf(decision.reason, sizeof decision.reason, format, arguments);
     va_end(arguments);
     return decision;

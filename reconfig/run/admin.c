@@ -12,7 +12,6 @@
 static void tell(const struct admin *admin, enum tone tone, enum exit_code code, const char *format, va_list arguments)
 {
     char text[CONSOLE_TEXT_BYTES];
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     vsnprintf(text, sizeof text, format, arguments);
     admin->console->tell(admin, tone, code, text);
 }

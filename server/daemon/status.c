@@ -37,7 +37,6 @@ const char *status_add_text(struct status_texts *texts, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     const int bytes = vsnprintf(texts->at + texts->used_bytes, sizeof texts->at - texts->used_bytes, format, arguments);
     va_end(arguments);
     CHECK(bytes >= 0);

@@ -69,7 +69,6 @@ __attribute__((format(printf, 3, 4))) static void tell(struct rebalancer *self, 
     struct task_effect line = {.kind = kind};
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it overlooks va_start() */
     vsnprintf(line.text, sizeof line.text, format, arguments);
     va_end(arguments);
     task_emit(&self->task, &line);

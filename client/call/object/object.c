@@ -21,7 +21,6 @@ enum areg_error object_fail(struct machine *machine, enum areg_error error, cons
 {
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(machine->detail, sizeof machine->detail, format, arguments);
     va_end(arguments);
     return error;

@@ -18,7 +18,6 @@ static enum exit_code refuse(const struct rescue_checks *checks, const struct sh
     char why[2 * CHANGE_WHY_BYTES];
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     vsnprintf(why, sizeof why, format, arguments);
     va_end(arguments);
     return admin_fail_with(checks->admin, code, "%s: %s; nothing was changed", shard_name(shard).text, why);

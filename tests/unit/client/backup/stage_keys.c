@@ -345,7 +345,6 @@ void stage_do(const char *format, ...)
     char words[512];
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
     const bool was_own = stage_own_memory(true);

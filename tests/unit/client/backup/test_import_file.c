@@ -202,7 +202,6 @@ static void assert_problem(const char *format, ...)
     char expected[256];
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(expected, sizeof expected, format, arguments);
     va_end(arguments);
     assert_int_equal(target.backup.error, AREG_ECORRUPT);

@@ -30,7 +30,6 @@ void __wrap_log_write(const struct log *log, enum log_level level, const char *f
     char line[256];
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
     text_append(around.log, sizeof around.log, "%s: %s\n", log_level_name(level), line);

@@ -54,7 +54,6 @@ __attribute__((format(printf, 2, 3))) static inline void set_status(unsigned hos
 {
     va_list arguments;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start() has run */
     vsnprintf(bench.texts[host], sizeof bench.texts[host], format, arguments);
     va_end(arguments);
     host_set_status(&bench.hosts[host], bench.texts[host]);
