@@ -212,7 +212,8 @@ class InitHost(unittest.TestCase):
     def test_the_plan_of_an_addition_counts_one_slot_in_the_singular(self):
         self.begin(3, shards=1)
         self.paste(re.search(START, self.init_host("s4"))[0])
-        plan = self.print("plan", "host", "add", f"s4@tcp://{self.addresses['s4']}", "--weight", "100")
+        weight = 1_000_000  # Far above the others, which weigh as much as this machine's disk has free GiB.
+        plan = self.print("plan", "host", "add", f"s4@tcp://{self.addresses['s4']}", "--weight", weight)
         self.assertIn(" 1 slot,", plan)
 
     def test_a_member_without_its_disk_is_rebuilt_first(self):
