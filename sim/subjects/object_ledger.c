@@ -257,6 +257,17 @@ static bool may_give_up(struct sim *sim, uint32_t number, const struct object_re
     return is_lost_in(sim, sequence_find(sim, config->parent), target) && is_lost_in(sim, number, target);
 }
 
+/* Whether `sent` may be `ballot` under a new version. A hidden name has no id, so any abandoned delete may be it. */
+static bool is_renumbered(const struct object_ledger *ledger, const struct object_register *target,
+                          const struct object_ballot *ballot, const struct object_ballot *sent, bool is_visible)
+{
+    if (!object_id_equal(ballot->id, sent->id))
+        return false;
+    return is_visible || (target->key.at[0] == OBJECT_KEY_NAME && !sent->is_after_loss &&
+                          ledger->changes[ballot->change].kind == AREG_CALL_OBJECT_DELETE &&
+                          tag_compare(ballot->version, target->version) > 0);
+}
+
 /* The first process that sends a version is its writer. */
 void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
@@ -278,14 +289,14 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
     const struct summary summary = summary_decode(lineage_attributes(entry->lineage).summary);
     sent.id = summary.is_visible ? summary.id : (struct areg_id){0};
     sent.is_after_loss = !summary.is_visible && may_give_up(sim, sent.number, target);
-    /* A forced rescue gives a new version to the value of an abandoned commit, also in a change that it completes. */
-    const bool may_be_rescued =
-        summary.is_visible && client_index >= sim->options.client_count && sim->report->disasters.forced > 0;
+    /* A forced rescue gives a new version to an abandoned commit or delete, also in a change that it completes. */
+    const bool may_be_rescued = client_index >= sim->options.client_count && sim->report->disasters.forced > 0;
     for (uint32_t i = target->ballot_count; i-- > 0;) {
         const struct object_ballot *ballot = &target->ballots[i];
         if (ballot->number == sent.number && tag_equal(ballot->tag, sent.tag))
             return;
-        if (tag_equal(ballot->version, sent.version) || (may_be_rescued && object_id_equal(ballot->id, sent.id))) {
+        if (tag_equal(ballot->version, sent.version) ||
+            (may_be_rescued && is_renumbered(ledger, target, ballot, &sent, summary.is_visible))) {
             sent.change = ballot->change;
             sent.sent_ns = ballot->sent_ns;
             sent.is_after_loss |= ballot->is_after_loss;
