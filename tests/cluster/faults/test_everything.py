@@ -31,6 +31,7 @@ MACHINES = ("s1", "s4", "s7"), ("s2", "s5", "s8"), ("s3", "s6", "s9")  # as areg
 LASTING = MACHINES[0][:2]  # They never restart, so a leak adds up.
 HOSTS = tuple(sorted(itertools.chain(*MACHINES)))
 MORTAL = tuple(host for host in HOSTS if host not in LASTING)
+WEIGHT = 1000  # of every host, so that each has slots, and a fault of any of them hits data
 SLOW_MS = "20-400"  # for each flush
 GROWTH_MAX = 1.1
 JUDGED_SECONDS_MIN = 1800  # of each half. In a shorter one, caches and tables are still filling.
@@ -58,6 +59,7 @@ class Everything(unittest.TestCase):
         with slow_disks.disk_layer():
             self.cluster = stack.enter_context(cluster)
         self.disks = {host: slow_disks.Disk(cluster.dir / host, counts_reads=False) for host in HOSTS}
+        self.admin("host", "set", *HOSTS, "--weight", WEIGHT)
         self.admin("pool", "create", "plain", "--plain", "--code", CODE, "--shards", 4)
         self.application = Application(self, stack, self.cluster, CODE)
         changes = self.recode, self.drain, self.back_up
@@ -98,7 +100,7 @@ class Everything(unittest.TestCase):
         self.drained = self.chance.choice(HOSTS)
         self.admin("host", "set", self.drained, "--weight", 0, "--no-wait")
         yield
-        self.admin("host", "set", self.drained, "--weight", 1000)
+        self.admin("host", "set", self.drained, "--weight", WEIGHT)
 
     @contextlib.contextmanager
     def back_up(self) -> Iterator[None]:
