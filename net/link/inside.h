@@ -68,7 +68,8 @@ struct client_end {
     bool wants_ping;             /* a ping is due */
     uint64_t pinged_ns;          /* time of the last ping */
     uint64_t silent_ns;          /* time of the first ping since the host was last heard; 0: none */
-    uint64_t left_ns;            /* when the socket last made progress sending */
+    uint64_t left_ns;            /* when the socket last made progress */
+    unsigned held_count;         /* requests posted during this hold; see pulse_is_holding() */
     uint64_t lost_ns;            /* unanswered requests posted before this time are lost */
     uint64_t wake_ns;
     uint64_t kept_bytes; /* bytes still queued after the last link_drop_before() */
@@ -193,6 +194,8 @@ uint64_t link_wanted_end(const struct peer_link *link);
 void pulse_init(struct client_end *client);
 void pulse_note_posted(struct peer_link *link, uint64_t now_ns);
 void pulse_note_lost(struct peer_link *link, uint64_t before_ns);
+/** Whether requests must wait, because a packet outlasts a ping; see link_note_left(). */
+bool pulse_is_holding(const struct peer_link *link);
 /** Look into a packet of version 1 for the reply to a greeting. The results are those of link_receive(). */
 enum areg_error pulse_hear_greeting(struct peer_link *link, const struct packet *packet, uint64_t now_ns);
 

@@ -68,8 +68,9 @@ void link_destroy(struct peer_link *link);
  * Queue one message; link_next_parcel() sends it. Its payload is referenced, and the rest is copied. For a request,
  * `now_ns` must not be later than the engine's send time, or the request may be sent twice.
  *
- * Fails with AREG_ENOMEM, or for a reply with AREG_EBUSY (PEER_QUEUE_BYTES_MAX bytes are queued). The caller may ignore
- * both: the client treats the message as lost. Queued requests have no such limit; the client bounds them itself.
+ * Fails with AREG_ENOMEM, or with AREG_EBUSY: PEER_QUEUE_BYTES_MAX bytes of replies are queued, or too many requests
+ * wait after link_note_left(). The caller may ignore both: the client treats the message as lost. Otherwise, queued
+ * requests have no limit; the client bounds them itself.
  */
 enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const struct request *request) MUST_USE;
 enum areg_error link_post_reply(struct peer_link *link, uint64_t now_ns, const struct reply *reply) MUST_USE;
@@ -150,7 +151,13 @@ bool link_lacked_memory(const struct peer_link *link, uint64_t since_ns);
  * connections, and an operation would otherwise notice only in its next phase.
  */
 void link_ping(struct peer_link *link, uint64_t now_ns);
-/** Report that the socket has sent bytes since the last call, which shows that the host is alive. */
+/**
+ * Report that the socket has moved bytes since the last call, which suggests that the host is alive.
+ *
+ * If that happens although a ping is long unanswered, the link sends only pings until the host is heard. On a slow link
+ * this costs little, because further messages would wait behind the slow packet anyway. But a frame with a damaged size
+ * swallows all that follows, and would look like a slow packet for as long as requests or replies flow into it.
+ */
 void link_note_left(struct peer_link *link, uint64_t now_ns);
 
 /* ---------------------------------------------------------------- a host's end */

@@ -233,6 +233,7 @@ static enum areg_error post(struct peer_link *link, uint64_t now_ns, const struc
 
 enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const struct request *request)
 {
+    enum { HELD_COUNT_MAX = 1024 };
     struct client_end *client = &link->client;
     CHECK(is_client(link));
     pulse_note_posted(link, now_ns);
@@ -240,6 +241,8 @@ enum areg_error link_post_request(struct peer_link *link, uint64_t now_ns, const
         client->wants_greeting = true;
         return AREG_OK;
     }
+    if (pulse_is_holding(link) && ++client->held_count > HELD_COUNT_MAX)
+        return AREG_EBUSY;
     client->kept_bytes = u64_min(client->kept_bytes, link->queued_bytes);
     if (link_is_crowded(link))
         client->wake_ns = 1;
@@ -431,6 +434,16 @@ static bool send_greeting(struct peer_link *link, struct packet *parcel)
     return is_made;
 }
 
+/* A parcel without messages. If out of memory, the next call tries again. */
+static bool send_line(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
+{
+    const struct packet_line line = link_make_line(link, now_ns);
+    if (packet_make_piece(&line, (struct slice){0}, parcel) == AREG_OK)
+        return true;
+    link->must_tell = true;
+    return false;
+}
+
 /* A program that misses a slot by this much calls the library rarely, and must move more than a piece in each call. */
 #define SLOT_LATE_NS UINT64_C(10000000)
 
@@ -458,6 +471,9 @@ static void obey_throttle(struct peer_link *link, uint64_t now_ns)
 bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *parcel)
 {
     obey_throttle(link, now_ns);
+    if (pulse_is_holding(link)) /* Greetings wait too: their replies could add up to look like progress. */
+        return link->client.wants_ping && send_line(link, now_ns, parcel);
+    link->client.held_count = 0;
     if (link->client.wants_greeting && send_greeting(link, parcel))
         return true;
     if (link->small.first) {
@@ -475,13 +491,7 @@ bool link_next_parcel(struct peer_link *link, uint64_t now_ns, struct packet *pa
         return true;
     if (!is_client(link))
         settle(link);
-    if (!must_tell(link))
-        return false;
-    const struct packet_line line = link_make_line(link, now_ns);
-    if (packet_make_piece(&line, (struct slice){0}, parcel) == AREG_OK)
-        return true;
-    link->must_tell = true;
-    return false;
+    return must_tell(link) && send_line(link, now_ns, parcel);
 }
 
 /* ---------------------------------------------------------------- a host's work */

@@ -41,6 +41,11 @@ void link_note_left(struct peer_link *link, uint64_t now_ns)
     link->client.left_ns = now_ns;
 }
 
+bool pulse_is_holding(const struct peer_link *link)
+{
+    return link_is_pinged(link) && link->client.left_ns >= link->client.silent_ns + PING_NS;
+}
+
 uint64_t link_wake_ns(const struct peer_link *link)
 {
     return u64_min(link->client.wake_ns, link->throttled.slot_ns ? link->throttled.slot_ns : UINT64_MAX);

@@ -209,7 +209,10 @@ static void post(struct world *world)
 static void pass_time(struct world *world)
 {
     uint64_t lost_before_ns;
-    world->now_ns += bytes_get_u16(&world->input) * MS;
+    const uint16_t passed_ms = bytes_get_u16(&world->input);
+    world->now_ns += passed_ms * MS;
+    if (!world->room && passed_ms % 2)
+        link_note_left(world->link, world->now_ns);
     if (!world->room && link_wake_ns(world->link) <= world->now_ns &&
         link_tick(world->link, world->now_ns, 1, &lost_before_ns) == LINK_SILENT)
         link_connect(world->link, world->now_ns);

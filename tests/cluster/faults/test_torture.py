@@ -14,6 +14,7 @@ import time
 import unittest
 
 import harness
+from library import areg
 from proxy import BOTH_WAYS, TO_CLIENT, TO_HOST, ProxiedCluster
 
 RECOVERY_SECONDS_MAX = 10
@@ -132,6 +133,22 @@ class Torture(unittest.TestCase):
             print(dict(fault_counts), file=sys.stderr)
             for host_id, host in cluster.hosts.items():
                 self.assertEqual(host.stop(), 0, host_id)
+
+
+class DamagedSize(unittest.TestCase):
+    def test_a_frame_that_swallows_all_replies_is_not_taken_for_a_slow_packet(self):
+        cluster = self.enterContext(ProxiedCluster("damaged-size", hosts=1, code="repl:1", shards=64, secure=False))
+        heads = []
+        cluster.proxies["s1"].meddle(TO_CLIENT, lambda _, data: heads.pop() + data if heads else data)
+        client = self.enterContext(areg.Client(cluster.seeds, timeout=RECOVERY_SECONDS_MAX))
+        keys = [str(number) for number in range(200)]
+        for key in keys:
+            client.put(key, key.encode())
+        heads.append(b"\x02" + (1 << 19).to_bytes(8, "big"))  # In ZMTP, this begins a frame of 512 KiB.
+        damaged_at = time.monotonic()
+        reads = [client.begin_read(key) for key in keys]  # While they wait, they keep asking where their shards are.
+        self.assertEqual([read.result().data.decode() for read in reads], keys)
+        self.assertGreater(time.monotonic() - damaged_at, 2.5, "the frame was to last until the host counts as silent")
 
 
 if __name__ == "__main__":

@@ -105,6 +105,82 @@ static void a_host_that_answers_nothing_is_silent_after_three_seconds(void **sta
     assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_SILENT);
 }
 
+/* The socket makes progress so long after a ping that has no reply. */
+static void outlast_a_ping(struct fixture *fixture, uint64_t duration_ns)
+{
+    fixture->now_ns += 1000 * MS;
+    link_ping(fixture->client, fixture->now_ns);
+    assert_int_equal(pipe_fill(&fixture->to_host, fixture->client, fixture->now_ns), 1);
+    pipe_clear(&fixture->to_host);
+    fixture->now_ns += duration_ns;
+    link_note_left(fixture->client, fixture->now_ns);
+}
+
+static void while_a_packet_outlasts_a_ping_only_pings_are_sent(void **state)
+{
+    struct fixture *fixture = *state;
+    uint64_t lost_before_ns;
+    get_acquainted(fixture);
+    outlast_a_ping(fixture, 500 * MS);
+    const uint64_t posted_ns = fixture->now_ns;
+    put(fixture, 1, 100);
+    put(fixture, 2, LARGE_BYTES);
+    assert_false(step(fixture));
+
+    fixture->now_ns += 500 * MS;
+    assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_FINE);
+    assert_true(step(fixture));
+    assert_int_equal(fixture->at_host.count, 0);
+    pump(fixture);
+    assert_int_equal(fixture->at_host.count, 2);
+    assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_FINE);
+}
+
+static void progress_soon_after_a_ping_holds_nothing_back(void **state)
+{
+    struct fixture *fixture = *state;
+    get_acquainted(fixture);
+    outlast_a_ping(fixture, 499 * MS);
+    put(fixture, 1, 100);
+    pump(fixture);
+    assert_int_equal(fixture->at_host.count, 1);
+}
+
+static void a_hold_without_progress_ends_with_a_new_connection(void **state)
+{
+    struct fixture *fixture = *state;
+    uint64_t lost_before_ns;
+    get_acquainted(fixture);
+    outlast_a_ping(fixture, 500 * MS);
+    fixture->now_ns += 2500 * MS;
+    assert_int_equal(link_tick(fixture->client, fixture->now_ns, 0, &lost_before_ns), LINK_SILENT);
+    link_connect(fixture->client, fixture->now_ns);
+    put(fixture, 1, 100);
+    pump(fixture);
+    assert_int_equal(fixture->at_host.count, 1);
+}
+
+static void each_hold_keeps_1024_requests_and_further_ones_are_told_as_lost(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct request request = host_release_query(); /* The fixture's host neither counts nor answers these. */
+    uint64_t lost_before_ns;
+    get_acquainted(fixture);
+    for (unsigned hold = 0; hold < 2; hold++) {
+        outlast_a_ping(fixture, 500 * MS);
+        const uint64_t posted_ns = fixture->now_ns;
+        for (unsigned i = 0; i < 1024; i++)
+            assert_int_equal(link_post_request(fixture->client, posted_ns, &request), AREG_OK);
+        assert_int_equal(link_post_request(fixture->client, posted_ns, &request), AREG_EBUSY);
+        for (unsigned i = 0; i < 2; i++) { /* One ping ends the hold, and the next finds the loss. */
+            fixture->now_ns += 500 * MS;
+            assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_FINE);
+            pump(fixture);
+        }
+        assert_int_equal(link_tick(fixture->client, fixture->now_ns, posted_ns, &lost_before_ns), LINK_LOST);
+    }
+}
+
 static void nobody_pings_who_waits_for_nothing(void **state)
 {
     struct fixture *fixture = *state;
@@ -285,6 +361,10 @@ int main(void)
         WITH_FIXTURE(under_steady_work_what_was_lost_is_told_all_the_same),
         WITH_FIXTURE(a_large_payload_that_still_leaves_is_not_lost),
         WITH_FIXTURE(a_host_that_answers_nothing_is_silent_after_three_seconds),
+        WITH_FIXTURE(while_a_packet_outlasts_a_ping_only_pings_are_sent),
+        WITH_FIXTURE(progress_soon_after_a_ping_holds_nothing_back),
+        WITH_FIXTURE(a_hold_without_progress_ends_with_a_new_connection),
+        WITH_FIXTURE(each_hold_keeps_1024_requests_and_further_ones_are_told_as_lost),
         WITH_FIXTURE(nobody_pings_who_waits_for_nothing),
         WITH_FIXTURE(a_host_that_was_pinged_for_another_ones_sake_is_silent_as_soon),
         WITH_FIXTURE(once_it_has_answered_such_a_host_is_left_alone),
