@@ -99,15 +99,29 @@ __attribute__((visibility("default"))) int fallocate(int descriptor, int mode, o
     return (int)syscall(SYS_fallocate, descriptor, mode, offset, bytes);
 }
 
+static bool has_page(int descriptor, off_t offset)
+{
+    void *const page = mmap(NULL, 1, PROT_READ, MAP_SHARED, descriptor, offset - offset % sysconf(_SC_PAGESIZE));
+    unsigned char flags = 0;
+    assert_true(page != MAP_FAILED && mincore(page, 1, &flags) == 0 && munmap(page, 1) == 0);
+    return flags & 1;
+}
+
+/* The kernel begins to read a missing page, and a fast disk may deliver it within the call. This disk never does. */
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 __attribute__((visibility("default"))) ssize_t preadv2(int descriptor, const struct iovec *parts, int count,
                                                        off_t offset, int flags)
 {
     assert_int_equal(flags, RWF_NOWAIT);
     errno = disk.cannot_ask ? EOPNOTSUPP : EAGAIN;
-    return disk.cannot_ask || disk.is_cold
-               ? -1
-               : syscall(SYS_preadv2, descriptor, parts, count, offset, (off_t)0, (long)flags);
+    if (disk.cannot_ask || disk.is_cold)
+        return -1;
+    const bool had_page = has_page(descriptor, offset);
+    const ssize_t bytes = syscall(SYS_preadv2, descriptor, parts, count, offset, (off_t)0, (long)flags);
+    if (bytes <= 0 || had_page)
+        return bytes;
+    errno = EAGAIN;
+    return -1;
 }
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
