@@ -385,7 +385,8 @@ static enum member_state judge_host(const struct host_asked *host, const struct 
         return MEMBER_STALLED;
     if (status == REPLY_BUSY || host->status.is_waiting)
         return host_is_foreign(host, cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
-    return MEMBER_UP;
+    /* A greeting does not show that the host has its data: the first members are named without an incarnation. */
+    return host->request.kind == MESSAGE_STATUS && !host->has_answered ? MEMBER_DOWN : MEMBER_UP;
 }
 
 const struct host_asked *host_as_member(const struct host_asked *host, const struct member *member)
