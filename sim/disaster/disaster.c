@@ -164,6 +164,16 @@ static void lose_host(struct sim *sim, uint32_t host_index, bool is_cut_off)
     trace_note(sim, "%s %s", host->id.text, host->is_lost ? "loses its disk" : "is switched off");
 }
 
+/* After a restore of some hosts, the later changes are known only as long as another host has its disk. */
+static void forget_lost_changes(struct sim *sim)
+{
+    bool is_witness_lost = false;
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        is_witness_lost |= sim->hosts[i].is_lost && !(sim->losses.restored & disaster_bit(i));
+    if (sim->losses.restored && is_witness_lost)
+        sequence_rewind(sim);
+}
+
 /* Often just so many that a rescue needs no force. One member is left. */
 static void lose_hosts(struct sim *sim, bool may_be_few)
 {
@@ -178,6 +188,7 @@ static void lose_hosts(struct sim *sim, bool may_be_few)
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
             lose_host(sim, i, are_cut_off || random_below(&sim->random, 8) == 0);
+    forget_lost_changes(sim);
     /* Several empty members of genesis can register with each other, and would then found a new cluster. */
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (sim->hosts[i].is_lost && random_below(&sim->random, 3) == 0 && nemesis_may_renew(sim, i))
