@@ -52,18 +52,22 @@ static void dismiss_if_idle(struct direct *direct, unsigned index)
         host->is_up && host->has_answered && (host->status.is_fenced || host->status.is_waiting);
 }
 
+static void forget_replies(struct host_asked *host)
+{
+    allow_unref(host->list);
+    free(host->text);
+    host->list = NULL;
+    host_set_status(host, NULL);
+    host->is_up = host->has_answered = false;
+}
+
 /* Ask for all that the host has not answered yet. Only the handshake shows whether we may ask for its list. */
 static void ask(struct direct *direct, unsigned index)
 {
     struct host_asked *host = (struct host_asked *)direct->arg + index;
     /* Replies of a host count only for the id that it has proved, so forget them if another host takes its address. */
-    if (!host_id_equal(&direct->hosts[index].proof.host, &host->proof.host)) {
-        allow_unref(host->list);
-        free(host->text);
-        host->list = NULL;
-        host_set_status(host, NULL);
-        host->is_up = host->has_answered = false;
-    }
+    if (!host_id_equal(&direct->hosts[index].proof.host, &host->proof.host))
+        forget_replies(host);
     host->proof = direct->hosts[index].proof;
     dismiss_if_idle(direct, index);
     direct_cancel(direct, index);
@@ -160,6 +164,16 @@ static enum direct_verdict hear(struct direct *direct, struct direct_request *as
     return verdict;
 }
 
+/*
+ * Whether a reply is missing without which the host cannot be judged. A greeting does not show that it has its data,
+ * since the first members are named without an incarnation. A report does not show that it knows a configuration.
+ */
+static bool is_missing(const struct direct *direct, const struct direct_request *asked)
+{
+    const bool is_needed = asked->request.kind == MESSAGE_STATUS || asked->request.kind == MESSAGE_READ_CONFIG;
+    return is_needed && asked->error == AREG_EUNAVAIL && !asked->has_reply && !direct->hosts[asked->host].is_dismissed;
+}
+
 static void note_silence(struct inquiry *inquiry, const struct host_asked *hosts, unsigned host_count,
                          uint64_t waited_ns)
 {
@@ -198,6 +212,8 @@ enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, uns
             hosts[asked->host].is_too_old = true;
         else if (asked->error == AREG_EVERSION && asked->context == &hosts[asked->host].request)
             hear_request(&hosts[asked->host], &asked->reply, port_now_ns(inquiry->port));
+        else if (is_missing(&direct, asked))
+            forget_replies(&hosts[asked->host]);
     }
     direct_fini(&direct);
     if (!error)
@@ -385,8 +401,7 @@ static enum member_state judge_host(const struct host_asked *host, const struct 
         return MEMBER_STALLED;
     if (status == REPLY_BUSY || host->status.is_waiting)
         return host_is_foreign(host, cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
-    /* A greeting does not show that the host has its data: the first members are named without an incarnation. */
-    return host->request.kind == MESSAGE_STATUS && !host->has_answered ? MEMBER_DOWN : MEMBER_UP;
+    return MEMBER_UP;
 }
 
 const struct host_asked *host_as_member(const struct host_asked *host, const struct member *member)

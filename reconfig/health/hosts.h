@@ -44,7 +44,7 @@ struct host_asked {
     enum denial denial;             /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof;
     bool is_too_old;          /* a host runs there, whose release we do not talk to; so it is not up */
-    bool is_up;               /* the host answered HELLO */
+    bool is_up;               /* the host answered HELLO, and all else that is needed to judge it */
     struct hello_reply hello; /* on a sealed connection, with the id of `proof` */
     uint32_t round_trip_us;
     uint64_t heard_ns; /* when it answered HELLO */

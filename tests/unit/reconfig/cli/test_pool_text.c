@@ -66,7 +66,7 @@ static int set_up(void **state)
     assert_true(shards_list_hosts(shards, &view->hosts, &view->host_count));
     for (unsigned i = 0; i < view->host_count; i++) {
         struct host_asked *host = host_at(view, i);
-        host->is_up = host->has_answered = true;
+        host->is_up = true;
         host->hello.host = host->id;
         host->text = malloc(STATUS_BYTES);
         set_space(view, i, 1, 1024);

@@ -52,18 +52,6 @@ static bool has_quorum(struct code code, uint32_t up)
     return 2 * voters_count((struct voters){up}) >= code.n + code.k;
 }
 
-static void a_member_that_answers_only_the_greeting_counts_as_down(void **)
-{
-    const struct shard shard = {.has_current = true, .current = config_of("repl:3", 0)};
-    struct host_asked hosts[HOST_MAX];
-    make_hosts(hosts, 0x7);
-    hosts[1].request.kind = MESSAGE_STATUS;
-    assert_int_equal(member_state(&shard.current, 1, &hosts[1]), MEMBER_DOWN);
-    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).read_spare_count, 0);
-    hosts[1].has_answered = true;
-    assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).read_spare_count, 1);
-}
-
 static void a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it(void **)
 {
     static const char *const codes[] = {"rs:5,3", "rs:6,2", "repl:3",  "repl:4", "repl:1",
@@ -431,7 +419,6 @@ static void a_silent_host_with_another_digest_is_of_another_cluster(void **)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_member_that_answers_only_the_greeting_counts_as_down),
         cmocka_unit_test(a_shard_is_at_risk_exactly_when_the_loss_of_some_member_stops_it),
         cmocka_unit_test(a_pending_configuration_needs_its_own_quorum_too),
         cmocka_unit_test(a_member_adds_no_tolerance_while_a_configuration_names_its_old_address),
