@@ -238,11 +238,10 @@ static void listings_and_pings_end_as_they_may(void **state)
     }
     assert_true(is_over);
     is_over = false;
-    const struct areg_op_options soon = {.timeout_ms = 150};
     for (unsigned n = 1; n < ALLOCATION_COUNT_MAX && !is_over; n++) {
         unsigned host_count = 0;
         fail_allocation(n);
-        const enum areg_error error = areg_ping(client, &soon, count_host, &host_count);
+        const enum areg_error error = areg_ping(client, NULL, count_host, &host_count);
         is_over = !failure_came();
         assert_true(error == AREG_OK || error == AREG_ENOMEM || error == AREG_EIO);
         assert_int_equal(host_count, error == AREG_OK ? 5 : 0);
