@@ -1309,7 +1309,10 @@ struct areg_call_request {
     const void *order_key;
     size_t order_key_bytes;
     uint64_t partition_count;
-    /* AREG_CALL_TXN_GET ends with AREG_ETOOBIG instead of fetching more stored bytes; 0 = no limit. */
+    /*
+     * AREG_CALL_TXN_GET ends with AREG_ETOOBIG instead of fetching more stored bytes; 0 = no limit. After that error,
+     * the call's `data_bytes` is a lower bound of the values' stored bytes, and `data` is NULL.
+     */
     uint64_t bytes_max;
 };
 

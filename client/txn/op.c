@@ -240,6 +240,7 @@ static enum areg_error count_bytes(struct txn_op *op, uint64_t bytes)
     char detail[sizeof op->result.detail];
     snprintf(detail, sizeof detail, "the values have more than %" PRIu64 " bytes together", op->got_bytes_max);
     txn_op_fail(op, AREG_ETOOBIG, detail);
+    op->result.least_bytes = op->got_bytes;
     return AREG_ETOOBIG;
 }
 

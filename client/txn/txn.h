@@ -123,6 +123,7 @@ struct txn_result {
      */
     enum areg_error error;
     char detail[256];
+    uint64_t least_bytes; /* a lower bound of the values' size, if a read has exceeded txn_op_limit(); else 0 */
     bool has_applied;     /* a clean-up has completed a commit */
     bool has_rolled_back; /* a clean-up has rolled its key back */
 };

@@ -12,6 +12,8 @@ enum {
     READ_BYTES_MAX = 16 << 20,
 };
 
+#define TOO_BIG_TEXT "the values that a transaction reads can have at most 16 MiB"
+
 static void take_try(struct exchange *exchange);
 
 static bool is_commit(const struct exchange *exchange)
@@ -115,7 +117,7 @@ static bool use_entries(struct exchange *exchange, const struct areg_entry *entr
     for (const struct step *step = exchange->plan->steps; step < end; step++)
         bytes += step->kind == STEP_READ ? entries[step->entry_index].data_bytes : 0;
     if (bytes > READ_BYTES_MAX)
-        exchange_note(exchange, OUTCOME_TOO_BIG, "the values that a transaction reads can have at most 16 MiB");
+        exchange_note(exchange, OUTCOME_TOO_BIG, TOO_BIG_TEXT);
     else if (!exchange_reserve(exchange, JSON_COPY_COUNT * bytes))
         return false;
     for (const struct step *step = exchange->plan->steps; !exchange->outcome && step < end; step++)
@@ -129,13 +131,17 @@ static bool use_entries(struct exchange *exchange, const struct areg_entry *entr
 static void take_reads(struct exchange *exchange)
 {
     const struct areg_call *call = exchange->inner_call;
-    if (call->error == AREG_ETOOBIG && exchange->read_bytes_max < READ_BYTES_MAX) {
-        exchange->read_bytes_max *= READ_BYTES_FACTOR;
+    const uint64_t least_bytes = call->error == AREG_ETOOBIG ? call->data_bytes : 0;
+    if (least_bytes > exchange->read_bytes_max && least_bytes <= READ_BYTES_MAX) {
+        while (exchange->read_bytes_max < least_bytes)
+            exchange->read_bytes_max *= READ_BYTES_FACTOR;
         if (exchange_reserve(exchange, JSON_COPY_COUNT * exchange->read_bytes_max))
             read_keys(exchange);
         return;
     }
-    if (call->error)
+    if (least_bytes > READ_BYTES_MAX)
+        exchange_note(exchange, OUTCOME_TOO_BIG, TOO_BIG_TEXT);
+    else if (call->error)
         exchange_note(exchange, call->error == AREG_ESTALE ? OUTCOME_CONFLICT : outcome_of(call->error), call->detail);
     if (call->error || use_entries(exchange, call->entries))
         end_try(exchange);

@@ -124,6 +124,8 @@ static void drive(struct machine *machine)
         transact->freeing_end_ns = 0;
         machine->step.slot = 0;
         machine->step.has_locks = machine->step.is_urgent = false;
+        if (result.least_bytes > 0)
+            machine->result.data_bytes = result.least_bytes;
         transact->then(machine, result.error, result.detail);
         return;
     }

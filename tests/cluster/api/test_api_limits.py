@@ -277,6 +277,14 @@ class LargeValues(WithinMemory):
         for reader in readers:
             reader.reply().expect("too_big")
 
+    def test_a_transaction_that_has_met_more_than_16_mib_waits_for_no_memory(self):
+        for key in "past/a", "past/b":
+            self.api.post("kv", self.data, key=key).expect()
+        writer = self.begin("POST", "kv/unsent", headers={"Content-Length": len(self.data), "Expect": "100-continue"})
+        self.assertIn(b" 100 ", writer.socket.recv(100))  # The writer holds all memory for large requests, for 20 s.
+        reply = self.api.post("txn/read", {"keys": [{"key": "past/a"}, {"key": "past/b"}]}, timeout="15s")
+        self.assertIn("16 MiB", reply.json("too_big")["message"])
+
     def test_a_transaction_reads_values_of_each_size_and_commits_once(self):
         for size in 32 * 1024 + 1, MIB // 2, MIB // 2 + 1, 8 * MIB:  # The gateway tries 64 KiB, 1 MiB and 16 MiB.
             with self.subTest(size=size):

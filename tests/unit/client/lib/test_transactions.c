@@ -308,7 +308,7 @@ static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **)
     set_faults(0);
 }
 
-static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one(void **)
+static void a_read_past_its_limit_of_bytes_fails_with_a_size_and_can_be_repeated(void **)
 {
     const struct areg_key keys[] = {{.key = "x", .key_bytes = 1}, {.key = "y", .key_bytes = 1}};
     struct areg_txn *txn;
@@ -317,7 +317,10 @@ static void a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_high
     assert_ok(areg_txn_begin(NULL, &txn));
     struct areg_call_request request =
         REQUEST(TXN_GET, "", .struct_bytes = sizeof request, .txn = txn, .keys = keys, .key_count = 2, .bytes_max = 4);
-    assert_int_equal(finish(begin(request)), AREG_ETOOBIG);
+    struct areg_call *call = begin(request);
+    assert_int_equal(await(call), AREG_ETOOBIG);
+    assert_int_equal(call->data_bytes, 5);
+    areg_call_free(call);
     request.bytes_max = 5;
     assert_ok(finish(begin(request)));
     areg_txn_free(txn);
@@ -337,7 +340,7 @@ int main(void)
         TEST(two_pools_and_too_many_bytes_are_refused_without_a_write),
         TEST(a_lock_that_fails_in_one_shard_frees_the_other_keys),
         TEST(commits_in_a_dead_pool_leave_tickets_to_those_of_another),
-        TEST(a_read_past_its_limit_of_bytes_fails_and_can_be_repeated_with_a_higher_one),
+        TEST(a_read_past_its_limit_of_bytes_fails_with_a_size_and_can_be_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
