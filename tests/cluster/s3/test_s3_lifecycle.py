@@ -10,6 +10,7 @@ from s3_harness import (LARGE, SECONDS_MAX, SMALL, GatewayTest, S3Test, checksum
 
 LIFECYCLE, TAGGING = {"lifecycle": ""}, {"tagging": ""}
 PAST = "<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration>"
+LONG_TIMEOUT = ("--timeout", f"{5 * SECONDS_MAX}s")  # Otherwise, a long hold_pass() would make the pass fail.
 
 
 class Tags(GatewayTest):
@@ -143,7 +144,7 @@ class Lifecycle(S3Test):
         return self.gateway
 
     def test_an_object_that_is_written_after_the_listing_stays(self):
-        self.begin()
+        self.begin(*LONG_TIMEOUT)
         gateway = self.hold_pass(("<ObjectSizeLessThan>4</ObjectSizeLessThan>", PAST))
         self.fill(kept := self.keys()[::10], b"large")
         gateway.resume()
@@ -151,7 +152,7 @@ class Lifecycle(S3Test):
         self.assertEqual(self.keys(), kept, "an object is lost")
 
     def test_an_object_that_is_copied_to_itself_after_the_listing_stays(self):
-        self.begin()
+        self.begin(*LONG_TIMEOUT)
         self.fill(kept := [f"{number}x" for number in range(299, 600, 50)], LARGE[:300_000])
         gateway = self.hold_pass(("", PAST))
         kept = [key for key in kept if self.s3.copy(f"{self.bucket}/{key}", f"{self.bucket}/{key}",
@@ -162,7 +163,7 @@ class Lifecycle(S3Test):
         self.assertEqual(self.keys(), kept, "an object is lost")
 
     def test_a_pass_ends_when_its_rules_are_deleted(self):
-        self.begin()
+        self.begin(*LONG_TIMEOUT)
         gateway = self.hold_pass(("", PAST))
         self.s3.delete(self.bucket, query=LIFECYCLE).expect(204)
         count = len(self.keys())
