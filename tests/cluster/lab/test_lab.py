@@ -12,6 +12,8 @@ import unittest
 import harness
 from harness import SOURCE_DIR
 
+CAMPAIGN_SECONDS_MAX = 180  # With a sanitizer, six seeds keep a fast core busy for 12 s.
+
 
 def lab(*arguments, **options):
     return harness.run([harness.program("areg-lab"), *map(str, arguments)], **options)
@@ -517,10 +519,11 @@ class Simulator(unittest.TestCase):
     def test_a_campaign_finds_a_planted_bug_and_goes_on_where_it_was(self):
         with tempfile.TemporaryDirectory() as directory:
             state = os.path.join(directory, "next")
-            harness.must(lab("sim", "--seeds", 6, "--state", state, "--jobs", 2))
+            harness.must(lab("sim", "--seeds", 6, "--state", state, "--jobs", 2, seconds_max=CAMPAIGN_SECONDS_MAX))
             with open(state, encoding="ascii") as file:
                 self.assertEqual(file.read(), "7\n")
-            found = lab("sim", "--seeds", 6, "--state", state, "--plant", "no-floor", "--json")
+            found = lab("sim", "--seeds", 6, "--state", state, "--plant", "no-floor", "--json",
+                        seconds_max=CAMPAIGN_SECONDS_MAX)
             self.assertEqual(found.returncode, 1)
             result = json.loads(found.stdout)
             self.assertGreater(result["broken_count"], 0)
